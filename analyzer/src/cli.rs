@@ -31,6 +31,7 @@ use std::io;
 use std::path::Path;
 
 use clap::builder::Resettable;
+use clap::error::{ContextKind, ErrorKind};
 use clap::{Arg, ColorChoice, CommandFactory, FromArgMatches, ValueEnum};
 use peerscope_report::report::escape::Escaped;
 use peerscope_run::captured::Tail;
@@ -271,8 +272,15 @@ fn print_clap_message(args: &[OsString], error: &clap::Error) {
     });
     let mut command = definition().color(colors.last().unwrap_or_default());
     let escaped = command.try_get_matches_from_mut(&args).err().filter(|escaped| escaped.kind() == error.kind());
+    let mut message = escaped.unwrap_or_else(|| command.error(error.kind(), error.kind()));
+    // Clap suggests passing an unknown option after `--`, where it would become the program to run.
+    let subcommand = args.get(1).and_then(|name| command.find_subcommand(name));
+    let runs_program = subcommand.is_some_and(|it| it.get_arguments().any(Arg::is_trailing_var_arg_set));
+    if runs_program && message.kind() == ErrorKind::UnknownArgument {
+        message.remove(ContextKind::Suggested);
+    }
     // If the stream is closed, only the exit status is left.
-    let _ = escaped.unwrap_or_else(|| command.error(error.kind(), error.kind())).print();
+    let _ = message.print();
 }
 
 /// Prints a failure to stderr.

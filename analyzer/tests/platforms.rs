@@ -135,13 +135,13 @@ fn exiting_while_threads_record_does_not_hang() {
 fn processes_share_a_clock() {
     let Some(stage) = Stage::new(|role| {
         if role == "read" {
-            event!(Current, OpCall { "client": 2, "model": "register", "op": "read" });
-            event!(Current, OpReturn { "client": 2, "outcome": "ok", "result": 1 });
+            event!(Current, OpCall, client = 2, model = "register", op = "read");
+            event!(Current, OpReturn, client = 2, outcome = "ok", result = 1);
             return;
         }
         for value in [1, 2] {
-            event!(Current, OpCall { "client": 1, "model": "register", "op": "write", "args": value });
-            event!(Current, OpReturn { "client": 1, "outcome": "ok" });
+            event!(Current, OpCall, client = 1, model = "register", op = "write", args = value);
+            event!(Current, OpReturn, client = 1, outcome = "ok");
         }
         expect(program("read"), 0, "1 passed");
     }) else {

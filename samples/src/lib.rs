@@ -44,6 +44,8 @@ mod guides {
     mod own_protocol {}
     #[doc = include_str!("../../docs/guide/nodes.md")]
     mod nodes {}
+    #[doc = include_str!("../../docs/reference/raft.md")]
+    mod raft_rules {}
     #[doc = include_str!("../../docs/guide/rust.md")]
     mod rust {}
     #[doc = include_str!("../../trace-macros/ADAPTERS.md")]

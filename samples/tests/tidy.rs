@@ -429,7 +429,7 @@ fn there_are_no_unfinished_markers_or_ignored_tests() {
     let reasons = [
         "needs a display; .ci/long gives it one",
         "needs `chromium` on PATH; .ci/long installs it",
-        "needs Go; .ci/run installs it",
+        "needs Go; .ci/long runs it",
         "slow; .ci/long runs it",
         "heavy; .ci/run runs it",
     ];

@@ -1,6 +1,6 @@
 //! Runs every variant of every sample program through the command line, and checks its trace. The root causes among the
 //! errors and warnings (the findings that no other finding causes) must be exactly those that the sample registry
-//! lists. A missed bug and a false positive both fail the test.
+//! lists, and the report must lead with one of them. A missed bug and a false positive both fail the test.
 
 use std::fs;
 use std::ops::Range;
@@ -61,6 +61,11 @@ fn every_variant_has_exactly_its_findings() {
             let name = format!("{} ({})", sample.name, variant.name);
             let report = check(&record(folder.path(), sample.name, variant.name, 1));
             assert_eq!(roots(&report), variant.expect, "{name}: {:#?}", report.findings);
+            if !variant.expect.is_empty() {
+                let first = report.findings[report.groups()[0].shown].detector;
+                let is_own_finding = first != "test-failed" && variant.expect.contains(&first);
+                assert!(is_own_finding, "{name} leads with {first}: {:#?}", report.findings);
+            }
             for also in variant.also {
                 let consequence = |it: &FindingNote| {
                     it.detector == *also && (!it.caused_by.is_empty() || !matters(&it) || *also == "test-failed")

@@ -1,6 +1,6 @@
-//! An example of recording RPCs over TCP with serde. The RPC's id is an extra field of the message envelope.
+//! An example of recording RPCs over TCP with serde, with no change to the messages.
 //!
-//! Both ends run in one process here. They could be separate processes, because ids are unique across processes.
+//! Both ends run in one process here. They could be separate processes on one machine.
 //!
 //! ```sh
 //! PEERSCOPE_TRACE=tcp.pscope cargo run -p peerscope --example tcp_serde && peerscope log --columns tcp.pscope
@@ -9,25 +9,24 @@
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 
-use peerscope::{Peer, rpc, rpc_reply, rpc_return, rpc_send, term, thread};
+use peerscope::{Peer, call, handle, term, thread};
 use serde::{Deserialize, Serialize};
 
 /// One line of JSON.
 #[derive(Deserialize, Serialize)]
 struct Envelope<T> {
-    rpc: u64,
     from: u64,
     body: T,
 }
 
-#[derive(Deserialize, Serialize)]
+#[derive(Debug, Deserialize, Serialize)]
 struct AppendEntries {
     term: u64,
     prev_index: u64,
     entries: Vec<String>,
 }
 
-#[derive(Deserialize, Serialize)]
+#[derive(Debug, Deserialize, Serialize)]
 struct Appended {
     term: u64,
     success: bool,
@@ -45,30 +44,25 @@ fn read<T: for<'d> Deserialize<'d>>(stream: &TcpStream) -> io::Result<Envelope<T
     Ok(serde_json::from_str(&line)?)
 }
 
-/// The leader sends entries to a follower.
-fn append(me: &Peer, to: u64, address: SocketAddr, body: AppendEntries) -> io::Result<bool> {
-    let (term, count) = (body.term, body.entries.len());
-    let call = rpc::call_with(me, |peer, id| {
-        rpc_send!(peer, id, "AppendEntries", to, "msg_term": term, "prev_index": body.prev_index, "count": count);
-    });
-    // If `?` returns early, the call is recorded as cancelled.
+/// Sends one request, and waits for its reply.
+fn exchange(address: SocketAddr, body: AppendEntries) -> io::Result<Appended> {
     let stream = TcpStream::connect(address)?;
-    write(&stream, &Envelope { rpc: call.id().into(), from: 0, body })?;
-    let Appended { term, success } = read::<Appended>(&stream)?.body;
-    call.returned_with(|peer, id| rpc_return!(peer, id, "ok", "msg_term": term, "success": success));
-    Ok(success)
+    write(&stream, &Envelope { from: 0, body })?;
+    Ok(read(&stream)?.body)
 }
 
-/// The follower handles the request on one connection.
+/// The follower's handler.
+fn append_entries(me: &Peer, request: &AppendEntries) -> Appended {
+    term!(me, request.term);
+    Appended { term: request.term, success: request.prev_index == 0 }
+}
+
+/// The follower serves one connection.
 fn serve_one(me: &Peer, listener: &TcpListener) -> io::Result<()> {
     let (stream, _) = listener.accept()?;
-    let Envelope { rpc, from, body } = read::<AppendEntries>(&stream)?;
-    let handling = rpc::handle(me, rpc, from, "AppendEntries");
-    let term = body.term;
-    term!(me, term);
-    let success = body.prev_index == 0;
-    handling.reply_with(|peer, id| rpc_reply!(peer, id, "msg_term": term, "success": success));
-    write(&stream, &Envelope { rpc, from: 1, body: Appended { term, success } })
+    let Envelope { from, body } = read::<AppendEntries>(&stream)?;
+    let reply = handle!(from, &body, append_entries(me, &body));
+    write(&stream, &Envelope { from: 1, body: reply })
 }
 
 pub(crate) fn main() {
@@ -84,7 +78,7 @@ pub(crate) fn main() {
     term!(me, 3);
     for prev_index in [7, 0] {
         let body = AppendEntries { term: 3, prev_index, entries: vec!["x = 1".into()] };
-        let success = append(&me, 1, address, body).expect("the follower answers");
+        let success = call!(1, &body, exchange(address, body)).expect("the follower answers").success;
         println!("entries after {prev_index}: {}", if success { "taken" } else { "refused" });
     }
     follower.join().expect("it ends well").expect("the leader asks");

@@ -22,26 +22,35 @@
 //!
 //! # Example: a peer votes twice
 //!
-//! This `RequestVote` handler forgets to check whether it has already voted in the current term. The macros record its
-//! term and votes, and the [`Mutex`](sync::Mutex) records each wait, acquisition and release.
+//! Declare the state with [`raft_state!`], and keep it in a [`raft::Mutex`], which records its changes at each unlock.
+//! Put [`call!`] around each call, and [`handle!`] around its handler. This handler forgets to check whether it has
+//! already voted.
 //!
 //! ```
-//! use peerscope::sync::Mutex; // instead of std::sync::Mutex
-//! use peerscope::{Peer, dprintf, term, vote};
+//! use peerscope::{dprintf, handle, raft::Mutex, raft_state, start};
 //!
-//! let peer = Peer::builder(0).members(0..3).start();
-//! let _in = peer.enter(); // this thread's events now belong to peer 0
-//! let voted_for = Mutex::new(None);
-//! term!(peer, 1_u64);
+//! struct State { term: u64, voted_for: Option<u64> }
+//! raft_state!(State as s { term: s.term, vote: s.voted_for });
 //!
-//! let request_vote = |candidate: u64| {
-//!     let mut voted_for = voted_for.lock().unwrap();
-//!     *voted_for = Some(candidate); // bug: it may already be set
-//!     vote!(peer, candidate);
-//!     dprintf!(peer, vote, "granted the vote to {candidate}");
-//!     true
-//! };
-//! assert!(request_vote(1) && request_vote(2));
+//! #[derive(Debug)]
+//! struct RequestVote { term: u64, candidate: u64 }
+//! #[derive(Debug)]
+//! struct VoteReply { term: u64, granted: bool }
+//!
+//! fn request_vote(state: &Mutex<State>, request: &RequestVote) -> VoteReply {
+//!     let mut state = state.lock().unwrap();
+//!     state.term = state.term.max(request.term);
+//!     state.voted_for = Some(request.candidate); // bug: it may already be set
+//!     dprintf!(vote, "granted the vote to {}", request.candidate);
+//!     VoteReply { term: state.term, granted: true }
+//! }
+//!
+//! let _peer = start!(0, 0..3); // this thread's events now belong to peer 0
+//! let state = Mutex::new(State { term: 0, voted_for: None });
+//! for candidate in [1, 2] {
+//!     let request = RequestVote { term: 1, candidate };
+//!     assert!(handle!(candidate, &request, request_vote(&state, &request)).granted);
+//! }
 //! ```
 //!
 //! Record a run and check it:
@@ -61,16 +70,16 @@
 //! name) or call [`Builder::start`]. `PEERSCOPE` filters events by topic, level and peer; see [`Builder::filter`].
 //!
 //! # Where to start
-//! - [`Peer`] and [`Test`] attribute events to a peer and a test; [`Peer::instrument`] does so for a future.
-//! - [`dprintf!`] logs. [`role!`], [`vote!`], [`commit!`] and the other macros record Raft state; [`rpc`] records
-//!   calls.
-//! - [`start!`], [`sent!`], [`received!`] and [`raft_state!`] instrument a Raft with its own types and wire format.
+//! - [`start!`] and [`start_async!`] attribute events to a peer. [`dprintf!`] logs, and [`invariant!`] checks.
+//! - [`call!`] and [`handle!`] record a call, and [`sent!`] and [`received!`] a one-way message.
+//! - [`raft_state!`] declares the state of a Raft. Where that does not fit, [`role!`], [`vote!`], [`commit!`] and the
+//!   other macros record each change.
 //! - [`sync`] and [`thread`] are drop-in replacements for their namesakes in `std`. The features `tokio`, `parking_lot`,
 //!   `crossbeam` and `futures` add modules that replace those crates. [`task`] tracks tasks on any other executor.
 //!   `tokio-stream`, `tokio-util` and `serde` make the tracked types work with those crates.
 //! - The feature `nodes` adds a module that tests a replicated system with partitions, crashes and lost writes.
 //! - [`layer()`] records `tracing` events. Peerscope's own events are mirrored to `tracing` with the target
-//!   `peerscope::TOPIC`. A filter can also select the lines of [`dprintf!`] by their module.
+//!   `peerscope::TOPIC`. A line of [`dprintf!`] has its module as its target.
 //!
 //! # Effects on your program
 //! - **Panics** are logged (level `error`, topic `panic`) regardless of the filter, by a hook that calls the previous
@@ -134,9 +143,7 @@ pub use crate::interop::bridge::LogBridge;
 #[cfg(feature = "slog")]
 pub use crate::interop::bridge::SlogDrain;
 #[cfg(feature = "tracing")]
-pub use crate::interop::layer::{
-    ForeignEvents, LayerBuilder, PeerscopeLayer, SimulatedNetwork, boxed_layer, layer, layer_up_to,
-};
+pub use crate::interop::layer::{ForeignEvents, LayerBuilder, PeerscopeLayer, SimulatedNetwork, boxed_layer, layer};
 #[doc(hidden)]
 pub use crate::recording::arg;
 pub use crate::recording::arg::LogEntry;
@@ -146,11 +153,8 @@ pub use crate::recording::context::observed::Observed;
 pub use crate::recording::context::peer::{Called, Current, InScope, Peer, PeerBuilder, PeerId};
 pub use crate::recording::context::scope::Entered;
 pub use crate::recording::context::test_scope::Test;
-pub use crate::recording::printer::{LOG_VARIABLE, print_log};
-pub use crate::recording::recorder::{
-    Builder, DEFAULT_SIZE_LIMIT, FILTER_VARIABLE, LIMIT_VARIABLE, RING_VARIABLE, RUN_VARIABLE, TRACE_VARIABLE,
-    is_recording, meta, trace_path,
-};
+pub use crate::recording::printer::print_log;
+pub use crate::recording::recorder::{Builder, is_recording, meta, trace_path};
 #[cfg(feature = "record")]
 #[doc(hidden)]
 pub use crate::recording::test_hooks as __beside;
@@ -170,22 +174,22 @@ pub fn init() -> Result<(), tracing::subscriber::SetGlobalDefaultError> {
 /// For the macros' expansions only.
 #[doc(hidden)]
 pub mod __private {
-    pub use peerscope_dprintf::dprintf;
+    pub use peerscope_dprintf::{dprintf, quote_names};
     pub use peerscope_format::vocabulary::Kind;
     #[cfg(feature = "tracing")]
     pub use tracing;
 
     pub use crate::interop::mirror::Label;
     #[cfg(feature = "tracing")]
-    pub use crate::interop::mirror::{is_on_by_default, term_of};
-    pub use crate::raft::view::{AsVote, Command, NoHash, numbers, or_zero};
+    pub use crate::interop::mirror::{Mirroring, named_topic, term_of};
+    pub use crate::macros::dprintf::author::{Author, NamesPeer, Unnamed};
+    pub use crate::raft::view::{AsVote, Command, NoHash, or_zero};
     pub use crate::recording::arg::newtype;
     pub use crate::recording::arg::role::{DebugRole, Role, TypedRole, Variant};
-    pub use crate::recording::arg::{Formatted, FormattedArg, Named, Shown, TypedArg, Values, in_pieces};
-    pub use crate::recording::context::peer::{Current, InScope, set_term_with, start_member};
-    pub use crate::recording::context::word::{PeerWord, TopicWord, Word};
+    pub use crate::recording::arg::{Formatted, FormattedArg, Named, Shown, ToArg, TypedArg, Values, in_pieces};
+    pub use crate::recording::context::peer::{Current, First, InScope, IsPeer, set_term_with, start_member};
     pub use crate::recording::emit::{emit, emit_line, last_reply, records, remember_reply, set_term};
-    pub use crate::recording::printer::{print_event, print_line};
+    pub use crate::recording::printer::{print_event, print_line, term_in};
     pub use crate::recording::site::Site;
     pub use crate::recording::site::names::{is_kind_name, is_reserved, is_standard, resembles_standard, topic_of};
     pub use crate::recording::urgency::violation;

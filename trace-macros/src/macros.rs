@@ -4,7 +4,7 @@
 //! description of the call site and call a function in [`crate::recording::emit`]. The arguments are evaluated only if
 //! the event will be recorded (recording is on and the filter selects the call site), printed, or a `tracing` subscriber listens.
 
-mod dprintf;
+pub(crate) mod dprintf;
 mod event;
 mod messages;
 mod newtypes;
@@ -18,7 +18,14 @@ macro_rules! __peer {
         &$crate::__private::Current
     };
     ($peer:expr) => {
-        &$peer
+        // The value stays outside the block, whose end would drop its temporaries.
+        match $crate::__private::First(&$peer) {
+            first => {
+                #[allow(unused_imports)]
+                use $crate::__private::IsPeer as _;
+                first.peerscope_first()
+            }
+        }
     };
 }
 
@@ -26,13 +33,14 @@ macro_rules! __peer {
 #[macro_export]
 macro_rules! term {
     ($peer:expr, $term:expr $(,)? $(; $($own:tt)*)?) => {
-        match &$peer {
+        match $crate::__peer!($peer) {
             peer => {
                 $crate::__set_term!(peer, $term);
-                $crate::__event!((peer) TermChange "info" INFO $(; $($own)*)?)
+                $crate::__fields!([(peer) TermChange "info" INFO] $(; $($own)*)?)
             }
         }
     };
+    ($($invalid:tt)*) => { $crate::__usage!("term!(peer, term)") };
 }
 
 /// Records a role change: `role!(peer, "leader")`, or `role!(peer, "leader", term)` to set the term too. The roles are
@@ -40,29 +48,34 @@ macro_rules! term {
 /// even if they carry data. For one without `Debug`, see [`role_of!`](crate::role_of).
 #[macro_export]
 macro_rules! role {
+    ($role:literal $(, $term:expr)? $(,)?) => {
+        compile_error!("expected the peer first, as in `role!(peerscope::Current, \"leader\", term)`")
+    };
     ($peer:expr, $role:expr $(,)? $(; $($own:tt)*)?) => {{
         #[allow(unused_imports)]
         use $crate::__private::{DebugRole as _, TypedRole as _};
-        $crate::__event!(
-            ($peer) Role "info" INFO "role" ((&$crate::__private::Role(&$role)).peerscope_role()) $(; $($own)*)?
+        $crate::__fields!(
+            [($peer) Role "info" INFO "role" ((&$crate::__private::Role(&$role)).peerscope_role())] $(; $($own)*)?
         )
     }};
     ($peer:expr, $role:expr, $term:expr $(,)? $(; $($own:tt)*)?) => {
-        match &$peer {
+        match $crate::__peer!($peer) {
             peer => {
                 $crate::__set_term!(peer, $term);
                 $crate::role!(peer, $role $(; $($own)*)?)
             }
         }
     };
+    ($($invalid:tt)*) => { $crate::__usage!("role!(peer, role, term)") };
 }
 
 /// Records the peer's vote in its current term: `vote!(peer, candidate)`.
 #[macro_export]
 macro_rules! vote {
     ($peer:expr, $candidate:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(($peer) Vote "info" INFO "for" ($candidate) $(; $($own)*)?)
+        $crate::__fields!([($peer) Vote "info" INFO "for" ($candidate)] $(; $($own)*)?)
     };
+    ($($invalid:tt)*) => { $crate::__usage!("vote!(peer, candidate)") };
 }
 
 /// Records entries written to the log: `log_append!(peer, first_index, entries)`, where `entries` yields
@@ -72,6 +85,7 @@ macro_rules! log_append {
     ($peer:expr, $first:expr, $entries:expr $(,)? $(; $($own:tt)*)?) => {
         $crate::__log_append!(($peer) LogAppend ($first) ($entries) $(; $($own)*)?)
     };
+    ($($invalid:tt)*) => { $crate::__usage!("log_append!(peer, first_index, entries)") };
 }
 
 /// Records a sequence of log entries, split over as many events as needed.
@@ -80,10 +94,10 @@ macro_rules! log_append {
 macro_rules! __log_append {
     (($peer:expr) $kind:ident $(.$restored:ident)? ($first:expr) $(+ $step:literal)? ($entries:expr) $($own:tt)*) => {
         if $crate::__private::records($crate::__private::Kind::$kind) || $crate::__mirrors!("peerscope::log", DEBUG) {
-            if let (peer, Some(first)) = (&$peer, $crate::__number!({ $first })) {
+            if let (peer, Some(first)) = ($crate::__peer!($peer), $crate::__number!({ $first })) {
                 $crate::__private::in_pieces(first $(+ $step)?, $entries, |first, entries| {
-                    $crate::__event!(
-                        (peer) $kind $(.$restored)? "debug" DEBUG "first" (first) "entries" (entries) $($own)*
+                    $crate::__fields!(
+                        [(peer) $kind $(.$restored)? "debug" DEBUG "first" (first) "entries" (entries)] $($own)*
                     )
                 })
             }
@@ -99,7 +113,7 @@ macro_rules! __log_append {
 #[macro_export]
 macro_rules! restored {
     ($peer:expr, $term:expr, $vote:expr, $entries:expr $(,)?) => {
-        match &$peer {
+        match $crate::__peer!($peer) {
             peer => {
                 $crate::__restored!((peer) ($term) ($vote));
                 $crate::__log_append!((peer) LogAppend.restored (1_u64) ($entries))
@@ -107,7 +121,7 @@ macro_rules! restored {
         }
     };
     ($peer:expr, $term:expr, $vote:expr, ($last_index:expr, $last_term:expr), $entries:expr $(,)?) => {
-        match &$peer {
+        match $crate::__peer!($peer) {
             peer => {
                 $crate::__restored!((peer) ($term) ($vote));
                 if ($crate::__private::records($crate::__private::Kind::Snapshot)
@@ -123,6 +137,7 @@ macro_rules! restored {
             }
         }
     };
+    ($($invalid:tt)*) => { $crate::__usage!("restored!(peer, term, vote, entries)") };
 }
 
 /// Records the term and the vote that a restarted peer read from disk.
@@ -149,26 +164,29 @@ macro_rules! __restored {
 #[macro_export]
 macro_rules! log_truncate {
     ($peer:expr, $from:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(($peer) LogTruncate "debug" DEBUG "from" ($from) $(; $($own)*)?)
+        $crate::__fields!([($peer) LogTruncate "debug" DEBUG "from" ($from)] $(; $($own)*)?)
     };
+    ($($invalid:tt)*) => { $crate::__usage!("log_truncate!(peer, index)") };
 }
 
 /// Records a change of `commitIndex`: `commit!(peer, index)`.
 #[macro_export]
 macro_rules! commit {
     ($peer:expr, $index:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(($peer) Commit "debug" DEBUG "index" ($index) $(; $($own)*)?)
+        $crate::__fields!([($peer) Commit "debug" DEBUG "index" ($index)] $(; $($own)*)?)
     };
+    ($($invalid:tt)*) => { $crate::__usage!("commit!(peer, index)") };
 }
 
 /// Records an entry applied to the state machine: `apply!(peer, index, entry_term, digest)`.
 #[macro_export]
 macro_rules! apply {
     ($peer:expr, $index:expr, $term:expr, $digest:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(
-            ($peer) Apply "debug" DEBUG "index" ($index) "entry_term" ($term) "digest" ($digest) $(; $($own)*)?
+        $crate::__fields!(
+            [($peer) Apply "debug" DEBUG "index" ($index) "entry_term" ($term) "digest" ($digest)] $(; $($own)*)?
         )
     };
+    ($($invalid:tt)*) => { $crate::__usage!("apply!(peer, index, entry_term, digest)") };
 }
 
 /// Records that state is now durable: `persist!(peer, term, vote, last_index)`, where `vote` is an `Option`.
@@ -176,16 +194,17 @@ macro_rules! apply {
 #[macro_export]
 macro_rules! persist {
     ($peer:expr, $term:expr, $vote:expr, $last_index:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(
-            ($peer) Persist "debug" DEBUG "durable_term" ($term) "vote" ($vote) "last_index" ($last_index)
+        $crate::__fields!(
+            [($peer) Persist "debug" DEBUG "durable_term" ($term) "vote" ($vote) "last_index" ($last_index)]
             $(; $($own)*)?
         )
     };
+    ($($invalid:tt)*) => { $crate::__usage!("persist!(peer, term, vote, last_index)") };
 }
 
-/// Records an outgoing request: `rpc_send!(peer, rpc, "Method", to)`, then optional fields as `"name": value`
+/// Records an outgoing request: `rpc_send!(peer, rpc, "Method", to)`, then optional fields as `name = value`
 /// (`msg_term`, `last_index`, `last_term`, `prev_index`, `prev_term`, `count`, `leader_commit`). Your own fields follow
-/// a semicolon, as in [`event!`](crate::event): `rpc_send!(peer, rpc, "Prepare", to; "txn": txn)`.
+/// a semicolon, as in [`event!`](crate::event): `rpc_send!(peer, rpc, "Prepare", to; txn = txn)`.
 ///
 /// The id must be unique in the run: use one counter for all peers, or `format!("{me}-{count}")`. Send it in the
 /// message, because both ends record it.
@@ -193,52 +212,56 @@ macro_rules! persist {
 /// ```
 /// # let (caller, callee, granted) = (peerscope::Peer::new(0), peerscope::Peer::new(1), true);
 /// let rpc = 7_u64;
-/// peerscope::rpc_send!(caller, rpc, "RequestVote", 1, "msg_term": 3); // before it goes out
-/// peerscope::rpc_recv!(callee, rpc, "RequestVote", 0, "msg_term": 3); // the handler, before it acquires its lock
-/// peerscope::rpc_reply!(callee, rpc, "granted": granted);             // the handler, before it replies
-/// peerscope::rpc_return!(caller, rpc, "ok", "granted": granted);      // or "timeout", "dropped", "error"
+/// peerscope::rpc_send!(caller, rpc, "RequestVote", 1, msg_term = 3); // before it goes out
+/// peerscope::rpc_recv!(callee, rpc, "RequestVote", 0, msg_term = 3); // the handler, before it acquires its lock
+/// peerscope::rpc_reply!(callee, rpc, granted = granted);             // the handler, before it replies
+/// peerscope::rpc_return!(caller, rpc, "ok", granted = granted);      // or "timeout", "dropped", "error"
 /// peerscope::reply_used!(caller, "count the vote");                   // where the reply is acted on
 /// ```
 #[macro_export]
 macro_rules! rpc_send {
-    ($peer:expr, $rpc:expr, $method:expr, $to:expr $(, $name:literal: $value:expr)* $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(
-            ($peer) RpcSend "debug" DEBUG "rpc" ($rpc) "method" ($method) "to" ($to) $($name ($value))* $(; $($own)*)?
+    ($peer:expr, $rpc:expr, $method:expr, $to:expr $(, $name:ident = $value:expr)* $(,)? $(; $($own:tt)*)?) => {
+        $crate::__fields!(
+            [($peer) RpcSend "debug" DEBUG "rpc" ($rpc) "method" ($method) "to" ($to)]
+            $($name = $value),* $(; $($own)*)?
         )
     };
+    ($($invalid:tt)*) => { $crate::__usage!("rpc_send!(peer, id, method, to, name = value, ...)") };
 }
 
 /// Records the start of a handler: `rpc_recv!(peer, rpc, "Method", from)`, then optional fields as in [`rpc_send!`].
 #[macro_export]
 macro_rules! rpc_recv {
-    ($peer:expr, $rpc:expr, $method:expr, $from:expr $(, $name:literal: $value:expr)* $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(
-            ($peer) RpcRecv "debug" DEBUG "rpc" ($rpc) "method" ($method) "from" ($from) $($name ($value))*
-            $(; $($own)*)?
+    ($peer:expr, $rpc:expr, $method:expr, $from:expr $(, $name:ident = $value:expr)* $(,)? $(; $($own:tt)*)?) => {
+        $crate::__fields!(
+            [($peer) RpcRecv "debug" DEBUG "rpc" ($rpc) "method" ($method) "from" ($from)]
+            $($name = $value),* $(; $($own)*)?
         )
     };
+    ($($invalid:tt)*) => { $crate::__usage!("rpc_recv!(peer, id, method, from, name = value, ...)") };
 }
 
 /// Records a handler's reply: `rpc_reply!(peer, rpc)`, then optional fields (`msg_term`, `granted`, `success`,
 /// `index`).
 #[macro_export]
 macro_rules! rpc_reply {
-    ($peer:expr, $rpc:expr $(, $name:literal: $value:expr)* $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(($peer) RpcReply "debug" DEBUG "rpc" ($rpc) $($name ($value))* $(; $($own)*)?)
+    ($peer:expr, $rpc:expr $(, $name:ident = $value:expr)* $(,)? $(; $($own:tt)*)?) => {
+        $crate::__fields!([($peer) RpcReply "debug" DEBUG "rpc" ($rpc)] $($name = $value),* $(; $($own)*)?)
     };
+    ($($invalid:tt)*) => { $crate::__usage!("rpc_reply!(peer, id, name = value, ...)") };
 }
 
 /// Records a call's outcome (`ok`, `timeout`, `error` or `dropped`): `rpc_return!(peer, rpc, "ok")`, then optional
 /// fields as in [`rpc_reply!`]. The thread remembers the RPC for [`reply_used!`](crate::reply_used).
 #[macro_export]
 macro_rules! rpc_return {
-    ($peer:expr, $rpc:expr, $outcome:expr $(, $name:literal: $value:expr)* $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(
-            ($peer) RpcReturn "debug" DEBUG
-            "rpc" ($crate::__private::remember_reply($rpc)) "outcome" ($outcome) $($name ($value))*
-            $(; $($own)*)?
+    ($peer:expr, $rpc:expr, $outcome:expr $(, $name:ident = $value:expr)* $(,)? $(; $($own:tt)*)?) => {
+        $crate::__fields!(
+            [($peer) RpcReturn "debug" DEBUG "rpc" ($crate::__private::remember_reply($rpc)) "outcome" ($outcome)]
+            $($name = $value),* $(; $($own)*)?
         )
     };
+    ($($invalid:tt)*) => { $crate::__usage!("rpc_return!(peer, id, outcome, name = value, ...)") };
 }
 
 /// Records that the caller acts on a reply, for example by counting a vote: `reply_used!(peer, rpc, "count vote")`.
@@ -250,15 +273,15 @@ macro_rules! rpc_return {
 #[macro_export]
 macro_rules! reply_used {
     ($peer:expr, $purpose:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(
-            ($peer) ReplyUsed "debug" DEBUG
-            "rpc" ($crate::__private::last_reply()) "purpose" ($purpose) "inferred" (true)
+        $crate::__fields!(
+            [($peer) ReplyUsed "debug" DEBUG "rpc" ($crate::__private::last_reply()) "purpose" ($purpose) "inferred" (true)]
             $(; $($own)*)?
         )
     };
     ($peer:expr, $rpc:expr, $purpose:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(($peer) ReplyUsed "debug" DEBUG "rpc" ($rpc) "purpose" ($purpose) $(; $($own)*)?)
+        $crate::__fields!([($peer) ReplyUsed "debug" DEBUG "rpc" ($rpc) "purpose" ($purpose)] $(; $($own)*)?)
     };
+    ($($invalid:tt)*) => { $crate::__usage!("reply_used!(peer, id, purpose)") };
 }
 
 /// Records the start of a test phase: `phase!(test, "disconnect leader {leader}")`.
@@ -273,11 +296,14 @@ macro_rules! phase {
 #[macro_export]
 macro_rules! fault {
     ($scope:expr, $what:expr, $peers:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(($scope) Fault "info" INFO "what" ($what) "peers" ($peers) $(; $($own)*)?)
+        $crate::__fields!([($scope) Fault "info" INFO "what" ($what) "peers" ($peers)] $(; $($own)*)?)
     };
     ($scope:expr, $what:expr, $peers:expr, $detail:expr $(,)? $(; $($own:tt)*)?) => {
-        $crate::__event!(($scope) Fault "info" INFO "what" ($what) "peers" ($peers) "detail" ($detail) $(; $($own)*)?)
+        $crate::__fields!(
+            [($scope) Fault "info" INFO "what" ($what) "peers" ($peers) "detail" ($detail)] $(; $($own)*)?
+        )
     };
+    ($($invalid:tt)*) => { $crate::__usage!("fault!(test, what, peers)") };
 }
 
 /// Records an invariant check and returns its result: `invariant!([peer,] "name", holds, values...)`.
@@ -299,6 +325,7 @@ macro_rules! invariant {
     ($peer:expr, $name:expr, $holds:expr $(, $value:ident $(= $expr:expr)?)* $(,)?) => {
         $crate::__invariant!(($peer) ($name) ($holds) [$(($value $(= $expr)?))*])
     };
+    ($($invalid:tt)*) => { $crate::__usage!("invariant!(\"name\", condition, values...)") };
 }
 
 /// Suppresses a detector's findings at the next statement: `allow!("detector", "reason")`. Reports count suppressed

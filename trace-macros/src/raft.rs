@@ -5,19 +5,30 @@
 //! [`RwLock`], which record changes at each unlock, or call [`Tracker::observe`] in an event loop.
 
 mod activity;
+mod expansion;
 mod fields;
+pub(crate) mod identity;
+#[doc(hidden)]
+pub mod indexes;
+#[doc(hidden)]
+pub mod messages;
 #[cfg_attr(not(feature = "record"), path = "raft/mutex_off.rs")]
 mod mutex;
+#[cfg(feature = "record")]
+mod restoring;
 mod scalars;
 #[cfg(feature = "record")]
 mod shadow;
 mod tracker;
 pub mod transport;
+#[cfg(feature = "record")]
+mod uses;
 pub(crate) mod view;
 #[cfg(feature = "record")]
 mod writes;
 
-pub use self::mutex::{Mutex, MutexGuard, RwLock, RwLockWriteGuard, persisted, persisted_values, while_restoring};
+pub(crate) use self::mutex::owner_of_held;
+pub use self::mutex::{Mutex, MutexGuard, RwLock, RwLockWriteGuard, persisted, persisted_values};
 pub use self::tracker::Tracker;
 pub use self::view::State;
 #[doc(hidden)]
@@ -46,7 +57,7 @@ pub fn wrote<T>(keys: &'static str, value: T) -> T {
 /// | `log` | A `Vec`, `VecDeque` or slice, then an entry's term and its command, which has `Hash`, `Serialize` or `Debug` |
 /// | `snapshot`, `snapshot_term` | The index and term of the last entry in the snapshot |
 /// | `first_index` | The index of `log[0]`; defaults to `snapshot + 1` |
-/// | `next`, `matched` | `nextIndex` and `matchIndex`, in the order of `peers` |
+/// | `next`, `matched` | `nextIndex` and `matchIndex`: a map by id, or a sequence in the order of `peers`; either may be in an `Option` |
 ///
 /// Ids, terms and indexes may be [newtypes](crate::peer_id). For a generic struct, write
 /// `raft_state!(impl<T> Raft<T> as r { ... } where T: Transport)`.
@@ -66,62 +77,7 @@ macro_rules! raft_state {
     ($type:ty as $state:ident $keys:tt) => {
         $crate::__raft_state!([] $type, $state $keys);
     };
-}
-
-/// The expansion of [`raft_state!`], with its type parameters and their bounds.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! __raft_state {
-    ([$($parameter:ident)*] $type:ty, $state:ident {
-        $($key:ident: $value:expr $(=> |$entry:pat_param| ($term:expr, $command:expr))?),+ $(,)?
-    } $($bounds:tt)*) => {
-        impl<$($parameter),*> $crate::raft::State for $type where $($bounds)* {
-            fn view(&self, visit: &mut dyn FnMut(&$crate::raft::View<'_>)) {
-                let $state = self;
-                visit(&$crate::__view!(
-                    ($crate::raft::View::default()) $($key ($value $(, $entry, $term, $command)?))+
-                ));
-            }
-        }
-    };
-}
-
-/// Calls the method of a [`View`] for each key. It returns from the function at a term or an index that cannot be read,
-/// because the rest of the state means nothing without it.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! __view {
-    (($view:expr)) => { $view };
-    (($view:expr) $key:ident $value:tt $($rest:tt)*) => {
-        $crate::__view!(($crate::__view!(@key $view, $key $key $value)) $($rest)*)
-    };
-    (@key $view:expr, me $key:ident ($id:expr)) => { $view.$key(&$crate::peer_id!($id)) };
-    (@key $view:expr, peers $key:ident ($ids:expr)) => { $view.peers_with(&$ids, |id| $crate::peer_id!(id)) };
-    (@key $view:expr, role $key:ident ($role:expr)) => { $view.$key(&$role) };
-    (@key $view:expr, vote $key:ident ($vote:expr)) => {
-        $view.$key(&$crate::__read!($crate::__private::AsVote, $vote))
-    };
-    (@key $view:expr, next $($rest:tt)*) => { $crate::__view!(@key $view, matched $($rest)*) };
-    (@key $view:expr, matched $key:ident ($indexes:expr)) => {
-        $view.$key(&match $crate::__private::numbers(&$indexes, |index| $crate::__number!(*index)) {
-            Some(indexes) => indexes,
-            None => return,
-        })
-    };
-    (@key $view:expr, $name:ident $key:ident ($log:expr, $entry:pat_param, $term:expr, $command:expr)) => {
-        $view.$key(&$log, |$entry| {
-            #[allow(unused_imports)]
-            use $crate::__private::{NoHash as _, content::Describe as _};
-            $crate::raft::entry(
-                $crate::__private::or_zero($crate::__number!({ $term })),
-                &(&&&&$crate::__private::Command(&$command).choose()).peerscope_describe(),
-            )
-        })
-    };
-    (@key $view:expr, $name:ident $key:ident ($number:expr)) => {
-        $view.$key(&match $crate::__number!($number) {
-            Some(number) => number,
-            None => return,
-        })
+    ($type:ty { $($keys:tt)* }) => {
+        $crate::__raft_state!(@error [] $type, "name a variable for the state: `raft_state!(Raft as r { term: r.term })`");
     };
 }

@@ -1,11 +1,14 @@
-//! An in-process watchdog: a thread that detects hangs, and prints to stderr what each waiting task is blocked on.
+//! An in-process watchdog: a thread that prints hangs and overdue waits to stderr.
 //!
 //! It reads the live tasks' held locks and waits from the trace file, as another process would. It acquires no lock of
 //! the recorder or of the program, and records nothing itself. It does allocate memory, so it cannot report a program
 //! that hangs inside its allocator.
 
 mod hangs;
+mod history;
+mod overdue;
 mod picture;
+mod warning;
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -15,13 +18,19 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use self::hangs::{History, Hung};
+use self::hangs::Waits;
+use self::history::History;
+use self::overdue::{Chain, Late};
 use self::picture::Picture;
 
 /// Prints the waiting tasks to stderr when a task has waited for `after` and can never continue: it is blocked by a
-/// cycle of locks, joins, calls or full channels, by a lock whose holder has ended, or (on Linux) every thread is
-/// blocked. Idle workers and slow lock holders are not reported. Each hung wait is reported once. Dropping the result
-/// stops the watchdog.
+/// cycle of locks, joins or calls, by a lock whose holder has ended, or (on Linux) every thread is blocked.
+///
+/// It also warns of an overdue wait, which may only be slow: one for a lock, for room to send, for a permit or for a
+/// reply that has lasted for `after`, and at least 1 s. Idle workers, [daemons](crate::mark_daemon) and external
+/// channels get no warning.
+///
+/// Each hang and each warning is printed once. Dropping the result stops the watchdog.
 ///
 /// ```no_run
 /// let _watchdog = peerscope::watchdog(std::time::Duration::from_secs(5));
@@ -35,14 +44,17 @@ pub fn watchdog(after: Duration) -> Watchdog {
         let trace = File::open(path).ok()?;
         let printed = Arc::clone(&reports);
         let watch = move || {
-            let mut watch =
-                Watch { trace, after, known: Hung::new(), suspects: Hung::new(), history: History::default() };
+            let mut watch = Watch::new(trace, after);
             // Check often enough to report promptly, and rarely enough to cost little.
             let pause = (after / 4).clamp(Duration::from_millis(10), Duration::from_secs(1));
             while stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout) {
-                if let Some(text) = watch.check() {
+                let Some(picture) = watch.look() else { continue };
+                if let Some(text) = watch.new_hang(&picture) {
                     print_report(&text);
                     printed.fetch_add(1, Ordering::Release);
+                }
+                if let Some(text) = watch.new_warnings(&picture) {
+                    print_report(&text);
                 }
             }
         };
@@ -61,7 +73,7 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// Returns the number of reports printed so far.
+    /// Returns the number of hangs reported so far. Warnings of overdue waits do not count.
     pub fn reports(&self) -> u64 {
         self.reports.load(Ordering::Acquire)
     }
@@ -81,32 +93,64 @@ impl Drop for Watchdog {
 struct Watch {
     trace: File,
     after: Duration,
-    /// The waits that were reported and are still open.
-    known: Hung,
+    /// The hung waits that were reported and are still open.
+    hung: Waits,
+    /// The lines that have had a warning, and at which a chain still ends.
+    warned: Vec<Option<String>>,
     /// The waits for which `history` was read.
-    suspects: Hung,
+    suspects: Waits,
     history: History,
 }
 
 impl Watch {
-    /// The report, if there is a new hang.
-    fn check(&mut self) -> Option<String> {
-        let after = self.after.as_nanos().try_into().unwrap_or(u64::MAX);
-        let picture = Picture::of(&mut self.trace)?;
-        let suspects = picture.hung(after, None);
+    fn new(trace: File, after: Duration) -> Watch {
+        Watch {
+            trace,
+            after,
+            hung: Waits::new(),
+            warned: Vec::new(),
+            suspects: Waits::new(),
+            history: History::default(),
+        }
+    }
+
+    fn after_ns(&self) -> u64 {
+        self.after.as_nanos().try_into().unwrap_or(u64::MAX)
+    }
+
+    /// Reads the slots. Reading the events costs far more, so that is done only for a new suspect.
+    fn look(&mut self) -> Option<Picture> {
+        let picture = Picture::of(&self.trace)?;
+        let mut suspects = picture.hung(self.after_ns(), None);
+        suspects.extend(Late::new(&picture, &self.history, self.after_ns()).suspects());
         if !suspects.is_subset(&self.suspects) {
-            self.history = History::of(&mut self.trace).unwrap_or_default();
+            self.history = History::of(&self.trace, &picture).unwrap_or_default();
         }
         self.suspects = suspects;
+        Some(picture)
+    }
+
+    /// The report, if there is a new hang.
+    fn new_hang(&mut self, picture: &Picture) -> Option<String> {
+        let after = self.after_ns();
         let hung = |picture: &Picture| picture.hung(after, Some(&self.history));
-        let mut waits = hung(&picture);
+        let mut waits = hung(picture);
         // Tasks are read one after the other, so a hang must be seen twice.
-        if !waits.is_subset(&self.known) {
-            waits = &waits & &hung(&Picture::of(&mut self.trace)?);
+        if !waits.is_subset(&self.hung) {
+            waits = &waits & &hung(&Picture::of(&self.trace)?);
         }
-        let is_new = !waits.is_subset(&self.known);
-        self.known = waits;
-        is_new.then(|| picture.report_text(self.known.len(), self.after))
+        let is_new = !waits.is_subset(&self.hung);
+        self.hung = waits;
+        is_new.then(|| picture.report_text(self.hung.len(), self.after))
+    }
+
+    /// The warnings, if chains of overdue waits end at new lines.
+    fn new_warnings(&mut self, picture: &Picture) -> Option<String> {
+        let chains = Late::new(picture, &self.history, self.after_ns()).chains(&self.hung);
+        let new = chains.iter().filter(|chain| !self.warned.contains(&chain.line()));
+        let text = String::from_iter(new.map(|chain| warning::text(picture, chain)));
+        self.warned = chains.iter().map(Chain::line).collect();
+        (!text.is_empty()).then_some(text)
     }
 }
 

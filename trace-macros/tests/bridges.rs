@@ -37,7 +37,7 @@ fn a_record_of_log_keeps_its_level_target_line_and_values() {
         let _in = peer.enter();
         let node = String::from("n1");
         log::info!(term = 4, ok = true, lag = -2, ratio = 0.5, node:%; "append {}", 7); // line: info
-        log::warn!(target: "net", "lost");
+        log::warn!(target: "net", "lost {}", "{term}");
         for _ in 0..2 {
             log::error!("twice");
         }
@@ -48,7 +48,7 @@ fn a_record_of_log_keeps_its_level_target_line_and_values() {
         told(&trace),
         [
             r#"info bridges //3.0: log msg=append 7 args={term: 4, ok: true, lag: -2, ratio: 0.5, node: "n1"}"#,
-            "warn net //3.0: log msg=lost args={}",
+            "warn net //3.0: log msg=lost {{term}} args={}",
             "error bridges //3.0: log msg=twice args={}",
             "error bridges //3.0: log msg=twice args={}",
             "debug log //3.0: log msg=ours",

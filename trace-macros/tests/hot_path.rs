@@ -47,9 +47,9 @@ impl Workload {
         dprintf!(peer, vote, "term {term}, ask {} peers", 3, name = "candidate");
         dprintf!(peer, log, "what can only be formatted: {:?}", Some(*term));
         role!(peer, "candidate", *term);
-        event!(peer, Progress { "of": 2, "next": *term });
-        event!(peer, "2pc.decide" { "txn": *term, "by": Some(1) });
-        event!(peer, Commit { "index": 1; "txn": *term });
+        event!(peer, Progress, of = 2, next = *term);
+        event!(peer, "2pc.decide", txn = *term, by = Some(1));
+        event!(peer, Commit, index = 1; txn = *term);
         tracing::info!(term = *term, members = members.read().expect("nobody panics").len(), "a foreign event");
     }
 }

@@ -7,7 +7,7 @@
 #[path = "common/mod.rs"]
 mod common;
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
@@ -43,11 +43,12 @@ impl fmt::Display for Shown {
 #[derive(Clone, Copy, Debug)]
 struct Ballot(u64, u64);
 
-/// The events of peers, each with its term.
+/// The events of peers, each with its term. The random id of a message is left out.
 fn lines(trace: &Trace) -> Vec<String> {
     let events = trace.events().into_iter().filter(|event| !event.is_frame() || event.kind() == Kind::PeerStart);
     let line = |event: common::Event<'_>| {
-        format!("t{} {}", event.term.map_or("?".into(), |term| term.to_string()), event.says())
+        let id = event.field::<u64>("msg").map_or_else(String::new, |id| format!(" msg={id}"));
+        format!("t{} {}", event.term.map_or("?".into(), |term| term.to_string()), event.says().replace(&id, ""))
     };
     events.map(line).collect()
 }
@@ -150,6 +151,112 @@ fn a_message_with_only_serialize_has_its_name_and_fields() {
     assert_eq!(lines(&trace), ["t? msg.send method=Append to=1 msg_term=2 prev_index=5 count=2"]);
 }
 
+#[cfg(feature = "serde")]
+#[test]
+fn the_attributes_of_serde_keep_the_name_and_the_term_as_a_value_and_as_json() {
+    use serde::Serialize;
+
+    #[derive(Serialize)]
+    struct Args {
+        term: u64,
+    }
+    #[derive(Serialize)]
+    struct Envelope<T> {
+        from: u64,
+        body: T,
+    }
+    #[derive(Serialize)]
+    struct Flat<T> {
+        from: u64,
+        #[serde(flatten)]
+        rest: T,
+    }
+    macro_rules! send {
+        ($message:expr) => {
+            sent!(1, &$message);
+            sent!(1, &serde_json::to_vec(&$message).unwrap());
+        };
+    }
+    macro_rules! send_with {
+        ($($attribute:tt)*) => {{
+            #[derive(Serialize)]
+            #[serde($($attribute)*)]
+            enum Consensus {
+                AskVote { term: u64 },
+                SendLog(Args),
+                SendSnapshot {
+                    #[serde(flatten)]
+                    args: Args,
+                },
+            }
+            send!(Consensus::AskVote { term: 2 });
+            send!(Consensus::SendLog(Args { term: 2 }));
+            send!(Consensus::SendSnapshot { args: Args { term: 2 } });
+            send!(Envelope { from: 0, body: Consensus::AskVote { term: 2 } });
+            send!(Flat { from: 0, rest: Consensus::AskVote { term: 2 } });
+            send!(Flat { from: 0, rest: Consensus::SendLog(Args { term: 2 }) });
+        }};
+    }
+    let trace = recorded(|| {
+        send_with!(rename_all = "snake_case");
+        send_with!(rename_all = "SCREAMING-KEBAB-CASE", rename_all_fields = "PascalCase");
+        send_with!(tag = "kind");
+        send_with!(tag = "type", rename_all = "camelCase");
+        send_with!(tag = "type", content = "data");
+        send_with!(tag = "t", content = "c", rename_all = "snake_case");
+    });
+    let found = lines(&trace).into_iter().map(|line| line.to_lowercase().replace(['-', '_'], ""));
+    let names = ["askvote", "sendlog", "sendsnapshot", "askvote", "askvote", "sendlog"];
+    let expected = names.map(|name| vec![format!("t? msg.send method={name} to=1 msgterm=2"); 2]).concat();
+    assert_eq!(found.collect::<Vec<_>>(), vec![expected; 6].concat());
+}
+
+#[cfg(feature = "serde")]
+#[test]
+fn a_serializable_message_may_have_any_tag_or_none() {
+    use serde::Serialize;
+
+    #[derive(Serialize)]
+    #[serde(tag = "what")]
+    enum Internal {
+        #[serde(rename = "raft.ping")]
+        Ping { term: u64 },
+    }
+    #[derive(Serialize)]
+    #[serde(tag = "what", content = "with")]
+    enum Adjacent {
+        Ping { term: u64 },
+    }
+    #[derive(Serialize)]
+    #[serde(untagged)]
+    enum Message {
+        Vote { term: u64, vote_granted: bool },
+    }
+    #[derive(Serialize)]
+    struct Header {
+        term: u64,
+    }
+    #[derive(Serialize)]
+    struct Heartbeat {
+        leader: &'static str,
+        #[serde(flatten)]
+        header: Header,
+    }
+    let trace = recorded(|| {
+        sent!(1, &Internal::Ping { term: 2 });
+        sent!(1, &Adjacent::Ping { term: 2 });
+        sent!(1, &Message::Vote { term: 2, vote_granted: true });
+        sent!(1, &Heartbeat { leader: "n1", header: Header { term: 2 } });
+    });
+    let expected = [
+        "t? msg.send method=raft.ping to=1 msg_term=2",
+        "t? msg.send method=Ping to=1 msg_term=2",
+        "t? msg.send method=RequestVoteResponse to=1 msg_term=2 granted=true",
+        "t? msg.send method=Heartbeat to=1 msg_term=2",
+    ];
+    assert_eq!(lines(&trace), expected);
+}
+
 #[test]
 fn the_macros_take_newtypes() {
     #[derive(Clone, Copy)]
@@ -167,8 +274,8 @@ fn the_macros_take_newtypes() {
         vote!(peer, NodeId(0));
         term!(peer, Converted(5));
         persist!(peer, &Converted(5), None::<NodeId>, three);
-        rpc_send!(peer, 1, "Ask", &NodeId(2), "msg_term": three);
-        event!(peer, Progress { "of": Some(&NodeId(2)), "next": Shown(7) });
+        rpc_send!(peer, 1, "Ask", &NodeId(2), msg_term = three);
+        event!(peer, Progress, of = Some(&NodeId(2)), next = Shown(7));
         log_append!(peer, three, [LogEntry { term: 5, digest: 9 }]);
     });
     let lines = lines(&trace);
@@ -307,6 +414,86 @@ fn a_generic_state_has_newtypes_and_a_role_with_data() {
     ];
     assert_eq!(lines.len(), expected.len(), "{lines:#?}");
     assert!(lines.iter().zip(expected).all(|(line, start)| line.starts_with(start)), "{lines:#?}");
+}
+
+#[test]
+fn the_indexes_of_a_leader_may_be_maps() {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    struct Key(u32);
+    struct Leader {
+        next: HashMap<Key, Shown>,
+        matched: BTreeMap<u32, usize>,
+    }
+    raft_state!(Leader as l { me: 7, term: 1, role: true, next: l.next, matched: &l.matched });
+    let trace = recorded(|| {
+        let next = (7..=10).map(|id| (Key(id), Shown(3))).collect();
+        let mut leader = Leader { next, matched: BTreeMap::new() };
+        let tracker = Tracker::new();
+        tracker.observe(&leader);
+        leader.next.remove(&Key(8));
+        leader.matched.extend([(9, 2), (11, 1)]);
+        tracker.observe(&leader);
+    });
+    let mut lines = lines(&trace);
+    lines.retain(|line| line.contains("progress"));
+    let expected = ["of=8 next=3", "of=9 next=3", "of=10 next=3", "of=9 next=3 match=2", "of=11 match=1"];
+    assert_eq!(lines, expected.map(|fields| format!("t1 progress {fields}")));
+}
+
+#[test]
+fn the_indexes_of_a_leader_may_be_inside_its_role_or_in_a_struct_for_each_follower() {
+    enum Role {
+        Follower,
+        Leader { next: Vec<u64> },
+    }
+    struct Replica {
+        matched: u64,
+    }
+    struct Raft(Role, HashMap<String, Replica>);
+    raft_state!(Raft as r {
+        me: "a", peers: ["a", "b"], term: 1, role: true,
+        next: match &r.0 { Role::Leader { next } => &next[..], Role::Follower => &[] },
+        matched: r.1.iter().map(|(id, replica)| (id, replica.matched)).collect::<HashMap<_, _>>(),
+    });
+    let trace = recorded(|| {
+        let replicas = HashMap::from([("b".into(), Replica { matched: 4 })]);
+        Tracker::new().observe(&Raft(Role::Leader { next: vec![6, 5] }, replicas));
+    });
+    assert_eq!(trace.the(Kind::Progress).says(), "progress of=b next=5 match=4");
+}
+
+#[test]
+fn the_indexes_of_a_leader_may_be_in_an_option() {
+    struct Raft(Option<Vec<u64>>, Option<(HashMap<u64, u64>,)>);
+    raft_state!(Raft as r { me: 0, term: 1, role: true, next: r.0, matched: r.1.as_ref().map(|leader| &leader.0) });
+    let trace = recorded(|| {
+        let tracker = Tracker::new();
+        tracker.observe(&Raft(None, None));
+        tracker.observe(&Raft(Some(vec![6, 5]), Some((HashMap::from([(1, 4)]),))));
+    });
+    assert_eq!(trace.the(Kind::Progress).says(), "progress of=1 next=5 match=4");
+}
+
+#[test]
+fn a_trait_in_scope_captures_no_method_of_the_macros() {
+    /// As `tracing::Instrument`, it applies to every type.
+    trait Captures: Sized {
+        fn instrument(self) {}
+        fn enter(self) {}
+        fn map(self) {}
+        fn collect(self) {}
+        fn choose(self) {}
+        fn iter(self) {}
+    }
+    impl<T> Captures for T {}
+    struct Raft(Vec<f64>, Vec<u64>);
+    raft_state!(Raft as r { term: 1, log: r.0 => |e| (1, *e), next: r.1 });
+    let trace = recorded(|| {
+        drop(start!(0, [1]));
+        let future = start_async!(1, [0], async { Tracker::new().observe(&Raft(vec![0.5], vec![1])) });
+        assert!(pin!(future).poll(&mut Context::from_waker(Waker::noop())).is_ready());
+    });
+    assert!(trace.the(Kind::LogAppend).whose().ends_with("/1.0"));
 }
 
 #[test]

@@ -10,8 +10,8 @@ use peerscope_report::report::escape::{clip, escape};
 use peerscope_report::report::moment::{Moment, Position};
 use peerscope_report::words::filter::Query;
 
-use crate::control::command::{NAMED, Named, sign};
-use crate::control::view::View;
+use crate::control::command::{self, Named, sign};
+use crate::control::tab::Tab;
 use crate::export::raster;
 use crate::time::axis::Axis;
 
@@ -24,6 +24,27 @@ pub enum At {
     Event(u32),
     /// To a moment, in ns since the trace's start.
     Time(i64),
+}
+
+/// What the user has asked to see first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum View {
+    Story,
+    Timeline,
+    Log,
+    Comparison,
+}
+
+impl View {
+    /// The tab that shows it.
+    pub(crate) fn tab(self) -> Option<Tab> {
+        match self {
+            View::Story => Some(Tab::Story),
+            View::Timeline => None,
+            View::Log => Some(Tab::Log),
+            View::Comparison => Some(Tab::Comparison),
+        }
+    }
 }
 
 /// The file format of a screenshot.
@@ -80,7 +101,7 @@ pub struct Wish {
     pub(crate) view: Option<View>,
     pub(crate) filter: Option<String>,
     pub(crate) settings: Option<PathBuf>,
-    /// Whether a screenshot has only the main view.
+    /// Whether a screenshot has only the diagram.
     pub(crate) diagram: bool,
     pub(crate) compare: Vec<PathBuf>,
 }
@@ -99,7 +120,7 @@ struct Options {
     /// Start at finding:ID, event:N or time:T (12.5us, 3ms, 1.5s; ns without a unit)
     #[arg(long, value_name = "POSITION", value_parser = position, requires = "traces")]
     at: Option<At>,
-    /// Start with a sequence diagram, the timeline, the log, or both runs (keys: Y, 9, Shift+Y)
+    /// Start with this tab enlarged; with --diagram, save this part of the screen
     #[arg(long, requires = "traces")]
     view: Option<View>,
     /// Show only the events that match, as in `peerscope log --where` (key: /)
@@ -117,7 +138,7 @@ struct Options {
     /// Use simulated time, like --axis simulated
     #[arg(long, overrides_with = "axis")]
     sim: bool,
-    /// Show the wait-for graph (key: 4)
+    /// Start with the Tasks tab, which shows what each task waits for
     #[arg(long)]
     waiting: bool,
     /// Dim everything outside the selected event's causal past (key: H)
@@ -155,7 +176,7 @@ const MAX_QUOTE: usize = 80;
 /// The text of `--help`: the options and all keyboard shortcuts.
 pub fn help() -> String {
     let mut text = format!("{}\n{AFTER_HELP}", Options::command().render_help());
-    for Named { title, keys, .. } in NAMED {
+    for Named { title, keys, .. } in command::named() {
         let keys: Vec<String> = keys.iter().map(|key| sign(key, cfg!(target_os = "macos"))).collect();
         text.push_str(&format!("  {:<28} {title}\n", keys.join(", ")));
     }
@@ -375,6 +396,6 @@ mod tests {
         ] {
             assert!(help.contains(option), "{option}");
         }
-        assert!(NAMED.iter().filter(|named| !named.keys.is_empty()).all(|named| help.contains(named.title)));
+        assert!(command::named().filter(|named| !named.keys.is_empty()).all(|named| help.contains(named.title)));
     }
 }

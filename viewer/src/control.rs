@@ -4,5 +4,4 @@ pub mod bookmarks;
 pub mod command;
 pub mod recent;
 pub mod state;
-pub(crate) mod tab;
-pub(crate) mod view;
+pub mod tab;

@@ -42,8 +42,8 @@ mod time;
 mod ui;
 
 pub use self::{
-    analysis::{found, past, search, statistics, waiting},
-    control::{bookmarks, command, recent, state},
+    analysis::{found, past, search, statistics},
+    control::{bookmarks, command, recent, state, tab},
     data::{fold, lane, lanes, run, scene, words},
     export::{raster, svg},
     input::{follow, load, memory, remedy},

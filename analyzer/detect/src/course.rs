@@ -10,9 +10,10 @@ mod timing;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Source, Trace};
 
-pub use self::messages::{Symptom, classify};
+pub use self::messages::classify;
 pub(crate) use self::messages::{number_after, numbers_after};
 pub use self::timing::{assumes_instant_kill, assumes_timing};
+pub use crate::kinds::Symptom;
 
 /// The name under which a scenario runs, as if it were a test of the Raft's package.
 pub const SCENARIO_TEST: &str = "TestPeerscopeScenario";

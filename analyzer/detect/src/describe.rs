@@ -11,14 +11,24 @@ pub mod verbs;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Body;
-use peerscope_trace::model::{EventId, LockId, PeerId, PeerScope, RpcId, TaskId, Trace};
+use peerscope_trace::model::{Event, EventId, LockId, PeerId, PeerScope, RpcId, TaskId, Trace};
 use peerscope_trace::text::enumerate;
 
+use crate::facts::sync::waits::is_nil_channel;
 use crate::facts::{Facts, Socket, Wait, WaitOn};
 
 /// ` in term 2`, to end a phrase; empty if the term is not recorded.
 pub fn in_term(term: Option<Term>) -> String {
     term.map_or_else(String::new, |term| format!(" in term {term}"))
+}
+
+/// Whether the `chan.new` event `new` creates its channel. Go also records one at the first use of a nil channel, and
+/// of a channel that untraced code has made.
+pub fn creates_channel(new: Event<'_>) -> bool {
+    let trace = new.trace();
+    let channel = new.field("chan").and_then(|id| trace.tables().channels.get(new.source(), id));
+    let is_first_use = trace.source(new.source()).is_go() && new.field("external") == Some(true);
+    !is_first_use && !channel.is_some_and(|channel| is_nil_channel(new, channel))
 }
 
 /// Formats the objects of a trace as phrases. The documentation of each method shows an example.
@@ -215,6 +225,18 @@ impl Words<'_> {
             WaitOn::Semaphore(semaphore) => format!("for permits of `{}`", self.0.shown_name(semaphore)),
             WaitOn::Timer(timer) => format!("for timer `{}`", tables.timers.name(timer)),
             WaitOn::Poll => "to be polled".into(),
+        }
+    }
+
+    /// What a task did that ends a wait for `on`, such as `sent on it`, if any task can end that wait.
+    pub fn woke(on: WaitOn) -> Option<&'static str> {
+        match on {
+            WaitOn::Channel { sends: false, .. } => Some("sent on it"),
+            WaitOn::Channel { sends: true, .. } => Some("received from it"),
+            WaitOn::Condition(_) => Some("notified it"),
+            WaitOn::Group(_) => Some("called `done`"),
+            WaitOn::Semaphore(_) => Some("released permits"),
+            _ => None,
         }
     }
 

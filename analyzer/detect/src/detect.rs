@@ -11,8 +11,11 @@ pub mod detectors;
 pub mod gaps;
 mod go_wording;
 pub mod linker;
+mod lock_helpers;
+pub mod overdue;
 pub mod registry;
 mod shared_advice;
+pub mod stacks;
 pub mod suppress;
 #[cfg(test)]
 mod tests;
@@ -72,6 +75,7 @@ pub fn run_unless(
         unscoped::apply(facts, detector, &mut outcome);
         inferred::apply(facts.trace(), detector.name, &mut outcome);
         go_wording::apply(facts.trace(), &mut outcome);
+        lock_helpers::apply(facts, &mut outcome);
         (detector.name, outcome)
     });
     let mut verdict = Verdict::default();

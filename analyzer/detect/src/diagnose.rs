@@ -33,7 +33,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::extent::Extents;
 use crate::facts::Facts;
-use crate::finding::{Finding, Object, Severity, TASK_PANICKED, TEST_FAILED};
+use crate::finding::{Finding, OVERDUE_WAIT, Object, Severity, TASK_PANICKED, TEST_FAILED};
 
 /// Returns the family of a detector, such as `raft/election`.
 type Family = fn(&str) -> &'static str;
@@ -67,12 +67,14 @@ pub(crate) fn link(facts: &Facts<'_>, mut raised: Vec<Raised>, family: Family) -
     noise::remove(facts, &mut raised, family);
     nodes::complete(facts, &mut raised);
     hang::blame_workers(facts, &mut raised);
+    hang::drop_doubts_about_overdue_waits(&mut raised);
     for Raised { finding, .. } in &mut raised {
         finding.peers.sort();
         finding.peers.dedup();
     }
     // Findings are large: sort by a cached key first, which moves each only once.
-    raised.sort_by_cached_key(|raised| raised.finding.key_event);
+    // Overdue waits have no links to other findings, and keep the order in which their detector has ranked them.
+    raised.sort_by_cached_key(|raised| (raised.detector != OVERDUE_WAIT).then_some(raised.finding.key_event));
     for tied in raised.chunk_by_mut(|one, other| one.finding.key_event == other.finding.key_event) {
         tied.sort_by(|one, other| key(one).cmp(&key(other)));
     }

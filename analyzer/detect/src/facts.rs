@@ -26,6 +26,8 @@ pub use self::raft::ballots::{Ballot, Ballots};
 pub(crate) use self::raft::ballots::{Voted, vote_term};
 use self::raft::changes::Changes;
 pub use self::raft::configs::{Config, Configs};
+pub use self::raft::copies::{EntryHistory, Milestone, MilestoneKind};
+pub use self::raft::counts::{VoteRequest, before as counts_before, vote_requests};
 use self::raft::histories::Commitments;
 pub use self::raft::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
 pub use self::raft::outages::{Outage, OutageKind, outages};
@@ -34,7 +36,6 @@ pub use self::raft::roles::{Claim, Role, Roles};
 pub use self::raft::rounds::is_plain_heartbeat;
 pub(crate) use self::raft::states::PeerState;
 pub use self::raft::states::{Link, PeerStates, STATE_KINDS, StateStep, steps_with_downtime};
-pub use self::rpc::guesses::{Guesses, Pair};
 pub use self::rpc::rpcs::{Rpc, Rpcs};
 pub use self::rpc::transfers::{Transfer, Transfers};
 use self::state::invariants;
@@ -43,10 +44,15 @@ use self::sync::conditions::Notified;
 use self::sync::groups;
 pub use self::sync::holders::{Holder, Holders};
 pub use self::sync::holds::{Hold, Holds, Mode, Policy};
+use self::sync::slow_waits::SlowWaits;
 pub(crate) use self::sync::sockets::{Socket, Sockets};
 pub use self::sync::wait_graph::doubts::Doubt;
+pub use self::sync::wait_graph::overdue::Overdue;
+pub use self::sync::wait_graph::wakers::LastWakers;
 pub use self::sync::wait_graph::{Blocker, Cycle, Outlook, Root, Step, Stuck, WaitGraph};
-pub(crate) use self::sync::wait_graph::{Cancelled, Misdirected, Unpolled, blocked_thread, doubts, queued_in, wanted};
+pub(crate) use self::sync::wait_graph::{
+    Cancelled, Causes, Misdirected, Unpolled, blocked_thread, doubts, queued_in, wanted,
+};
 pub use self::sync::waits::{Certainty, WAITING_KINDS, Wait, WaitOn, Waits};
 pub use self::trace::coverage::{Coverage, PeerCoverage};
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,6 +64,7 @@ use peerscope_trace::read::Problem;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use self::trace::losses::Losses;
+use self::trace::stacks::Stacks;
 use self::trace::stops::Stops;
 use self::trace::{failures, owners, panics};
 
@@ -78,12 +85,13 @@ struct Cache<'t> {
     holds: OnceLock<Holds<'t>>,
     waits: OnceLock<Waits<'t>>,
     wait_graph: OnceLock<WaitGraph>,
+    slow_waits: OnceLock<SlowWaits<'t>>,
     sockets: OnceLock<Sockets>,
+    stacks: OnceLock<Stacks<'t>>,
     roles: OnceLock<Roles>,
     rounds: OnceLock<raft::rounds::Rounds>,
     rpcs: OnceLock<Rpcs<'t>>,
     transfers: OnceLock<Transfers>,
-    guesses: OnceLock<Guesses>,
     receivers_without_ids: OnceLock<Vec<PeerId>>,
     peers_of_tasks: OnceLock<FxHashMap<TaskId, Option<PeerId>>>,
     service: OnceLock<service::Service<'t>>,
@@ -137,7 +145,6 @@ impl<'t> Facts<'t> {
         self.roles();
         self.rpcs();
         self.transfers();
-        self.guesses();
         self.coverage();
         self.configs();
         self.ballots();
@@ -175,6 +182,11 @@ impl<'t> Facts<'t> {
     /// The channels that are sockets, and the peers that are listeners.
     pub fn sockets(&self) -> &Sockets {
         self.cache.sockets.get_or_init(|| Sockets::new(self.trace))
+    }
+
+    /// The stacks of tasks that had no event for a while.
+    pub fn stacks(&self) -> &Stacks<'t> {
+        self.cache.stacks.get_or_init(|| Stacks::new(self.trace))
     }
 
     /// When peers were killed.
@@ -262,6 +274,11 @@ impl<'t> Facts<'t> {
         self.cache.wait_graph.get_or_init(|| WaitGraph::at_end(self))
     }
 
+    /// The finished waits that were slow.
+    pub(crate) fn slow_waits(&self) -> &SlowWaits<'t> {
+        self.cache.slow_waits.get_or_init(|| SlowWaits::new(self))
+    }
+
     /// Each peer's roles over time, and the peers that claimed to lead each term.
     pub fn roles(&self) -> &Roles {
         self.cache.roles.get_or_init(|| Roles::new(self.trace))
@@ -280,11 +297,6 @@ impl<'t> Facts<'t> {
     /// The values that peers send each other through channels.
     pub fn transfers(&self) -> &Transfers {
         self.cache.transfers.get_or_init(|| Transfers::new(self.trace))
-    }
-
-    /// The messages without ids, paired by their content. They are for display; no detector may use them.
-    pub fn guesses(&self) -> &Guesses {
-        self.cache.guesses.get_or_init(|| Guesses::of(self))
     }
 
     /// The peers that receive a one-way message without an id, in order.

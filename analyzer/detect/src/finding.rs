@@ -6,13 +6,16 @@
 use peerscope_format::value::Term;
 use peerscope_trace::model::{EventId, PeerId, PeerScope, RpcId, TaskId, VariableId};
 
-use crate::kinds::{Check, Fix, GapKind};
+use crate::counts::Counts;
+use crate::kinds::{Check, Fix, GapKind, Symptom};
 
 // Diagnosis cannot import the detectors, so those that it names take their names from here.
 /// The detector whose findings diagnosis starts from.
 pub const TEST_FAILED: &str = "test-failed";
 /// The detector that reports a panic.
 pub const TASK_PANICKED: &str = "task-panicked";
+/// The detector that reports long waits without a proof.
+pub const OVERDUE_WAIT: &str = "overdue-wait";
 pub(crate) const ANSWER_BEFORE_PERSIST: &str = "answer-before-persist";
 pub(crate) const COMMIT_WITHOUT_QUORUM: &str = "commit-without-quorum";
 pub(crate) const LEADER_WITHOUT_MAJORITY: &str = "leader-without-majority";
@@ -147,8 +150,12 @@ pub struct TestFailure {
     pub message: String,
     /// The check that has failed, if the test is one of our scenarios.
     pub check: Option<Check>,
+    /// What the test has observed.
+    pub symptom: Symptom,
     /// Whether the simulator has stopped it, because its threads only spin.
     pub spins: bool,
+    /// What its Raft cluster did before, if nothing explains the failure.
+    pub counts: Option<Box<Counts>>,
 }
 
 /// One bug, with the events that prove it. Its test, phase and time are those of its [key event](Finding::key_event).
@@ -167,6 +174,8 @@ pub struct Finding {
     pub peers: Vec<PeerId>,
     /// The term that it concerns.
     pub term: Option<Term>,
+    /// The log indexes that it concerns, the most important first. A view of the logs highlights them.
+    pub indexes: Vec<u64>,
     /// The events that prove it, in causal order.
     pub witnesses: Vec<Witness>,
     /// What to change.
@@ -202,6 +211,7 @@ impl Finding {
             title: title.into(),
             peers: Vec::new(),
             term: None,
+            indexes: Vec::new(),
             witnesses: Vec::new(),
             fix: fix.into(),
             failure: None,

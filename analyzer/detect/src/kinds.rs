@@ -210,3 +210,34 @@ impl Check {
         matches!(self, Check::UnreadWrite | Check::NoRecovery)
     }
 }
+
+/// What a test observed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Symptom {
+    /// A panic, or an exit in a peer.
+    Crash,
+    /// A data race.
+    Race,
+    /// A client got a value or an error that it should not have.
+    WrongValue,
+    /// Peers disagree on an entry, or committed one that they should not have.
+    Divergence,
+    /// Entries are applied out of order.
+    ApplyOrder,
+    /// No leader is elected.
+    NoLeader,
+    /// A peer leads or keeps a term that it should not.
+    WrongLeader,
+    /// An entry is not committed in time.
+    NoAgreement,
+    /// The test does not finish.
+    Hang,
+    /// A client or a controller keeps sending to a group of the sharded lab that no longer exists.
+    RemovedGroup,
+    /// A log or a snapshot is too large.
+    Size,
+    /// The peers send too many RPCs or bytes.
+    RpcCount,
+    /// None of the above.
+    Other,
+}

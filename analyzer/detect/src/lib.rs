@@ -2,6 +2,7 @@
 //!
 //! This crate is internal, and any release may change it. Use `peerscope-analyzer`.
 
+pub mod counts;
 pub mod course;
 pub mod describe;
 pub mod detect;

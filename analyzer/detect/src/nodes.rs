@@ -31,7 +31,7 @@ pub fn first_fault(start: Event<'_>) -> Option<Event<'_>> {
 
 /// Returns the start of the time in which the system must recover.
 pub fn end_of_faults(start: Event<'_>) -> Option<Event<'_>> {
-    phases(start).find(|phase| phase.field("name") == Some("all faults end"))
+    phases(start).find(|phase| crate::recorded::is_recovery(*phase))
 }
 
 /// Returns the changes of files that a crash has undone or interrupted. Each event has the line of its change.

@@ -61,8 +61,7 @@ struct Wait<'t> {
 pub(super) fn read(trace: &Trace) -> BTreeMap<Option<String>, Clocks> {
     let (mut tests, mut tasks) = (HashMap::new(), HashMap::<_, Wait<'_>>::new());
     let (mut callbacks, mut previous_ts) = (HashSet::new(), 0);
-    let is_simulated = trace.sources().iter().any(|source| source.header.meta("simulated").is_some());
-    let wake_up_ns = if is_simulated { SIMULATED_WAKE_UP_NS } else { REAL_WAKE_UP_NS };
+    let wake_up_ns = wake_up_ns(trace);
     for event in trace.events() {
         let silence = event.ts().saturating_sub(std::mem::replace(&mut previous_ts, event.ts()));
         let (Some(kind), Some(task)) = (event.kind(), event.task()) else { continue };
@@ -104,6 +103,22 @@ pub(super) fn read(trace: &Trace) -> BTreeMap<Option<String>, Clocks> {
     let mut tests = Vec::from_iter(tests.into_values());
     tests.sort_by_key(|(_, clocks)| std::cmp::Reverse(clocks.start));
     tests.into_iter().collect()
+}
+
+/// The silence before an event that shows that no other task has woken its task.
+fn wake_up_ns(trace: &Trace) -> u64 {
+    let is_simulated = trace.sources().iter().any(|source| source.header.meta("simulated").is_some());
+    if is_simulated { SIMULATED_WAKE_UP_NS } else { REAL_WAKE_UP_NS }
+}
+
+/// The event of any task just before this one.
+pub(super) fn previous(event: Event<'_>) -> Option<Event<'_>> {
+    Some(event.trace().event(EventId(event.id().0.checked_sub(1)?)))
+}
+
+/// Whether no task has run just before `event`.
+pub(super) fn follows_silence(event: Event<'_>) -> bool {
+    previous(event).is_none_or(|last| event.ts().saturating_sub(last.ts()) >= wake_up_ns(event.trace()))
 }
 
 /// The event that set each deadline of a Go context, with its outcome and the time of that, up to `end`.

@@ -191,7 +191,9 @@ impl<'t> Deciding<'t> {
 
     fn remedy_for(&self, limit: Option<&Limit<'_>>) -> &'static str {
         // The tests of a lab are not the student's to change.
-        limit.filter(|_| !course::is_lab(self.trace)).map_or("", Limit::remedy)
+        let is_lab = course::is_lab(self.trace);
+        // A test that waits longer would only hide a panic of the program.
+        limit.filter(|_| !is_lab && !self.has_program_panicked()).map_or("", Limit::remedy)
     }
 
     /// Whether the overtaken operation takes a lock of the program that its task had before the `pause`, and the failure
@@ -213,11 +215,17 @@ impl<'t> Deciding<'t> {
             && failure.is_some_and(|failure| Facts::new(trace, &[]).precedes(again.id(), failure.id()))
     }
 
+    /// Whether the first failure is a panic outside the test's code.
+    fn has_program_panicked(&self) -> bool {
+        let failure = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure);
+        let panic = failure.filter(|failure| failure.topic() == Some(PANIC_TOPIC));
+        panic.and_then(Event::src).is_some_and(|line| !is_test_code(line, self.sources))
+    }
+
     /// Whether the program has panicked, and no sleep or timeout of the test has had a part in that.
     fn is_crash_of_program(&self) -> bool {
         let is_in_program = |line: &str| !is_test_code(line, self.sources);
-        let failure = self.trace.events_of(&[Kind::Log]).find(fairness::is_failure);
-        failure.is_some_and(|it| it.topic() == Some(PANIC_TOPIC) && it.src().is_some_and(is_in_program))
+        self.has_program_panicked()
             && match self.limit {
                 Some(Doubt::Slept(line) | Doubt::Timeout(line) | Doubt::Deadline(line)) => is_in_program(line),
                 limit => limit != Some(&Doubt::TestDelayed),
@@ -233,13 +241,16 @@ impl<'t> Deciding<'t> {
         };
         let in_test = lines.iter().filter(|line| is_test_code(line, self.sources)).count();
         let assertion = self.assertion_without(late);
-        // A task in a dependency can go on without events, but a preemption ends before any timer.
+        // A preemption ends before any timer. A test that fails later has waited, for example for a program that hangs.
+        let is_at_once = |assertion: Event<'_>| assertion.ts().saturating_sub(late.ts()) < TIMER_SLACK_NS;
+        // A task in a dependency can go on without events.
         let is_held = |assertion: Event<'_>| {
-            assertion.ts().saturating_sub(late.ts()) < TIMER_SLACK_NS
-                && self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id())
+            is_at_once(assertion) && self.trace.next_in_line(late.id()).is_none_or(|it| it > assertion.id())
         };
         let (text, remedy) = match (&order, assertion) {
-            (Some(order), Some(_)) if !self.is_of_test(&order.second) => (order.to_string(), UNAWAITED),
+            (Some(order), Some(assertion)) if is_at_once(assertion) && !self.is_of_test(&order.second) => {
+                (order.to_string(), UNAWAITED)
+            }
             // Even between two lines of the test, it can be the program that has failed to keep them in order.
             (Some(order), _) => (order.to_string(), ""),
             (None, _) if let Some(Order { first, second }) = &self.effects.indirect => {
@@ -347,7 +358,7 @@ fn value(kind: Choice, event: Event<'_>) -> (CauseKind, String, &'static str) {
     let place = event.field::<&str>("library").map_or(at.into(), |line| format!("{line} (from {at})"));
     let text = format!("{subject} at {place} {result}{arrival}");
     match kind {
-        Choice::MapOrder if event.field("call") == Some("tokio's random seed") => (
+        Choice::MapOrder if peerscope_detect::recorded::is_tokio_seed(event) => (
             CauseKind::Random,
             format!(
                 "the keys that tokio drew at {at} decide the result; `select!` and this thread's hash maps use them"

@@ -5,6 +5,8 @@
 //! message; only the labs have a list of the assertions that assume timing. A preemption spends no time, and so leaves
 //! no doubt.
 
+mod unrecorded;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -26,8 +28,13 @@ use super::source::Sources;
 use super::test_code::TestCode;
 
 /// The detectors outside the families `locks` and `signaling` that report a task which waits.
-const WAITING: &[&str] =
-    &[registry::LEAKED_TASK, registry::POOL_EXHAUSTED, registry::STUCK_TASK, registry::UNANSWERED_RPC];
+const WAITING: &[&str] = &[
+    registry::LEAKED_TASK,
+    registry::OVERDUE_WAIT,
+    registry::POOL_EXHAUSTED,
+    registry::STUCK_TASK,
+    registry::UNANSWERED_RPC,
+];
 
 /// The detectors of those families whose errors hold whatever other tasks do next.
 const CERTAIN: &[&str] = &[
@@ -37,9 +44,6 @@ const CERTAIN: &[&str] = &[
     registry::SELF_DEADLOCK,
     registry::WAIT_GROUP_MISUSE,
 ];
-
-/// The name that Go's recorder gives to a goroutine whose start it has not seen.
-const ADOPTED_GOROUTINE: &str = "goroutine of uninstrumented code";
 
 /// The time that a delayed server gets to take its snapshots. The exact value is a judgement.
 const CATCH_UP_NS: u64 = 2_000_000_000;
@@ -173,43 +177,63 @@ pub fn doubt(trace: &Trace, finding: &FindingNote, baseline: &Baseline, sources:
     if course::is_lab(trace) {
         let message = end.and_then(|end| end.field("why")).unwrap_or(&*finding.title);
         // A scenario's last checks use the tester's words, but their deadlines only begin after the last delay.
-        let cause = end.and_then(|end| end.field(recorded::CAUSE));
+        let cause = recorded::cause(end.unwrap_or(failure));
         if recorded::check(cause, message).is_some_and(Check::follows_faults) {
             return None;
         }
-        return doubt_in_lab(failure, message, &delays);
+        return doubt_in_lab(failure, cause, message, &delays);
     }
     let test = test_name(failure);
-    let clocks = clocks::read(trace).remove(&test)?;
-    let is_test_delayed = is_assertion(failure) && delays.iter().any(|delay| delay.field("own") == Some(true));
-    let since_start = |ts: u64| ts.saturating_sub(clocks.start);
-    let spans = Vec::from_iter(delays.iter().map(|delay| since_start(delay.ts())..since_start(end_of(*delay))));
-    let plain = baseline.0.get(&test).cloned().unwrap_or_default();
-    let changed = clocks.decisions.changed(&plain, &spans, since_start(failure.ts()));
-    let changed =
-        changed.map(|(at, is_comparison)| if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(at.into()));
+    // A goroutine of a dependency can belong to no test, and still fail because of one.
+    let is_of_any_test = test.is_none() && unrecorded::is_of_adopted_goroutine(failure);
+    let tests = clocks::read(trace).into_iter().filter(|(name, _)| is_of_any_test || *name == test);
+    deciding_limit(failure, &delays, tests, baseline, sources)
+}
+
+/// The same for a process of tests that has exited with an error, although it has no finding.
+pub fn doubt_of_exit(trace: &Trace, baseline: &Baseline, sources: Sources<'_>) -> Option<Doubt> {
+    let delays = Vec::from_iter(delay_events(trace));
+    if delays.is_empty() {
+        return None;
+    }
+    // Without the time of the exit, nothing shows what has led to it. In a lab, only the known assertions are judged.
+    let Some(exit) = trace.events_of(&[Kind::ProcessEnd]).last().filter(|_| !course::is_lab(trace)) else {
+        return Some(Doubt::Paused);
+    };
+    deciding_limit(exit, &delays, clocks::read(trace).into_iter(), baseline, sources)
+}
+
+/// The timeout or the wait through which the `delays` may have caused a `failure`. `tests` has the clocks of each test
+/// that can have taken part. There must be a delay.
+fn deciding_limit(
+    failure: Event<'_>,
+    delays: &[Event<'_>],
+    mut tests: impl Iterator<Item = (Option<String>, Clocks)>,
+    baseline: &Baseline,
+    sources: Sources<'_>,
+) -> Option<Doubt> {
+    let by_clocks = |(test, clocks): (_, Clocks)| {
+        let since_start = |ts: u64| ts.saturating_sub(clocks.start);
+        let spans = Vec::from_iter(delays.iter().map(|delay| since_start(delay.ts())..since_start(end_of(*delay))));
+        let plain = baseline.0.get(&test).cloned().unwrap_or_default();
+        let changed = clocks.decisions.changed(&plain, &spans, since_start(failure.ts()));
+        let changed =
+            changed.map(|(at, is_comparison)| if is_comparison { Doubt::Deadline } else { Doubt::Timeout }(at.into()));
+        let compared = changed.clone().filter(|it| matches!(it, Doubt::Deadline(_)));
+        compared.or_else(|| sleep_before(failure, delays, &clocks, sources)).or(changed)
+    };
+    // A stall holds up all tasks, and so the test too.
+    let holds_test = |delay: &Event<'_>| delay.field("own") == Some(true) || delay.field("what") == Some("stall");
+    let is_verdict = is_assertion(failure);
+    let is_test_delayed = is_verdict && delays.iter().any(holds_test);
+    let has_unrecorded_limit = unrecorded::may_be_watchdog(failure, delays)
+        || is_verdict && unrecorded::may_have_measured_pause(failure, delays);
     // The weakest doubt comes last, because `confirm` may dismiss it.
-    let compared = changed.clone().filter(|it| matches!(it, Doubt::Deadline(_)));
-    compared
-        .or_else(|| sleep_before(failure, &delays, &clocks, sources))
-        .or(changed)
+    tests
+        .find_map(by_clocks)
         .or_else(|| rust_clock_reading(failure, delays[0], sources))
         .or(is_test_delayed.then_some(Doubt::TestDelayed))
-        .or(may_have_hidden_limit(failure, &delays).then_some(Doubt::Paused))
-}
-
-/// Whether the `delays` may have exceeded a limit of time that the trace does not show.
-fn may_have_hidden_limit(failure: Event<'_>, delays: &[Event<'_>]) -> bool {
-    // A pause can hold up the test itself between any two statements, and a stall holds up all tasks.
-    let has_paused_test = is_assertion(failure) && delays.iter().any(is_pause);
-    let has_taken_time = delays.iter().any(|delay| end_of(*delay) > delay.ts());
-    has_paused_test || has_taken_time && may_be_watchdog(failure)
-}
-
-/// Whether a failure is a panic in a goroutine of uninstrumented code, whose timers are not recorded.
-fn may_be_watchdog(failure: Event<'_>) -> bool {
-    let is_adopted = |task| failure.trace().tasks().name(task) == ADOPTED_GOROUTINE;
-    failure.topic() == Some(PANIC_TOPIC) && failure.task().is_some_and(is_adopted)
+        .or(has_unrecorded_limit.then_some(Doubt::Paused))
 }
 
 /// The same for a violation of a project's own rule.
@@ -225,10 +249,10 @@ pub fn doubt_of_rule(trace: &Trace, timing: Timing) -> Option<Doubt> {
 }
 
 /// The same for the `failure` of a lab's test, after these `delays`.
-fn doubt_in_lab(failure: Event<'_>, message: &str, delays: &[Event<'_>]) -> Option<Doubt> {
+fn doubt_in_lab(failure: Event<'_>, cause: Option<&str>, message: &str, delays: &[Event<'_>]) -> Option<Doubt> {
     let mut of_peers = delays.iter().copied().filter(|delay| delay.peer().is_some());
-    let needs_speed = match course::classify(message) {
-        _ if course::assumes_timing(message) => true,
+    let needs_speed = match course::classify(cause, message) {
+        _ if course::assumes_timing(cause, message) => true,
         _ if course::assumes_instant_kill(message) => of_peers.any(outlives_peer),
         // A server that was held up may not have caught up with its snapshots yet.
         Symptom::Size => of_peers.any(|delay| end_of(delay).saturating_add(CATCH_UP_NS) > failure.ts()),
@@ -270,10 +294,6 @@ pub(super) fn is_failure(log: &Event<'_>) -> bool {
     log.topic() == Some(PANIC_TOPIC) || is_failed_assertion(*log)
 }
 
-fn is_pause(delay: &Event<'_>) -> bool {
-    matches!(delay.field("what"), Some("pause" | "stall"))
-}
-
 pub fn reports_wait(finding: &FindingNote) -> bool {
     let family = registry::find(finding.detector).map_or("", |detector| detector.family());
     WAITING.contains(&finding.detector)
@@ -282,13 +302,14 @@ pub fn reports_wait(finding: &FindingNote) -> bool {
 
 /// Whether a failure is the test's own verdict, and not a crash of the program. In Rust, both are panics.
 ///
-/// A panic after the last test is its verdict on a task that was late. A watchdog's panic is a verdict too.
+/// A panic after the last test is its verdict on a task that was late. One in a goroutine of uninstrumented code may be a
+/// verdict too.
 fn is_assertion(failure: Event<'_>) -> bool {
     let trace = failure.trace();
     let is_over = |end: Event<'_>| end.id() < failure.id() && end.field("verdict") == Some("pass");
     let is_child = |spawn: Event<'_>| spawn.field("child").and_then(|it| trace.task_of(spawn, it)) == failure.task();
     let is_of_program = match trace.source(failure.source()).is_go() {
-        true => !may_be_watchdog(failure),
+        true => !unrecorded::is_of_adopted_goroutine(failure),
         false => trace.events_of(&[Kind::TaskSpawn]).any(is_child),
     };
     failure.topic() != Some(PANIC_TOPIC)
@@ -363,8 +384,7 @@ fn sleep_before(failure: Event<'_>, delays: &[Event<'_>], clocks: &Clocks, sourc
 fn rust_clock_reading(failure: Event<'_>, first_delay: Event<'_>, sources: Sources<'_>) -> Option<Doubt> {
     let trace = failure.trace();
     if trace.source(failure.source()).header.meta("simulated").is_some() {
-        let readings = trace.events_with_field(&[Kind::Log], "read").filter(|event| event.topic() == Some("clock"));
-        let reading = readings.filter(|event| (first_delay.id()..failure.id()).contains(&event.id())).last()?;
+        let reading = unrecorded::clock_readings(failure).filter(|event| event.id() >= first_delay.id()).last()?;
         return Some(Doubt::Deadline(reading.src()?.into()));
     }
     let (file, line) = failure.src()?.rsplit_once(':').filter(|(file, _)| file.ends_with(".rs"))?;

@@ -4,11 +4,14 @@
 
 pub mod generate;
 pub mod kinds;
+mod lines;
 pub mod shrink;
 
+use peerscope_detect::recorded;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Trace};
 
+use self::lines::Lines;
 use super::plan::{Effect, Fired, Injection};
 pub use peerscope_detect::course::{RAFT_SCENARIO_TEST as RAFT_TEST, SCENARIO_TEST as TEST};
 
@@ -17,8 +20,6 @@ pub(super) const LONGEST_HOLD_NS: u64 = 4_000_000_000;
 
 /// The line of a plan that ends a scenario after its last step. Only experiments have it, so it is no [`Action`].
 pub const SKIP_RECOVERY: &str = "effect=step\taction=skip-recovery\twho=0\tamount=0\tfor=0\n";
-/// The phase with which every driver begins the recovery.
-const RECOVERY: &str = "all faults end";
 
 /// What a step does. `docs/reference/scenarios.md` and `docs/reference/nodes.md` describe each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -160,6 +161,9 @@ pub struct Outline {
     pub has_nodes: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost_write: Option<LostWrite>,
+    /// Whether the failure has happened after the end of all faults. Only the search that has made the run needs this.
+    #[serde(skip)]
+    pub reaches_recovery: bool,
 }
 
 /// A change of a file without whose loss a scenario does not fail.
@@ -184,14 +188,23 @@ pub fn keep_writes(origin: u64) -> Injection {
     Injection::everywhere(Effect::Step(Step { action: Action::KeepWrites, who: 0, amount: origin, wait_ms: 0 }))
 }
 
+impl Action {
+    /// Whether it does something again when it is repeated, unlike a setting such as a slow network.
+    fn is_new_each_time(self) -> bool {
+        let restarts = matches!(self, Action::Restart | Action::RestartAll | Action::EmptyDisk);
+        restarts || matches!(self, Action::Admin | Action::Operation | Action::OperationBehind)
+    }
+}
+
 impl Outline {
     /// Returns the phases of `trace` up to the time of its failure.
     pub fn of(trace: &Trace, until_ns: u64) -> Outline {
         let mut outline =
             Outline { has_nodes: peerscope_detect::nodes::starts(trace).next().is_some(), ..Outline::default() };
+        let mut lines = Lines::default();
         for phase in trace.events_of(&[Kind::TestPhase]).take_while(|phase| phase.ts() <= until_ns) {
             let action = phase.field("action").and_then(Action::from_name);
-            let name: &str = phase.field("name").unwrap_or_default();
+            outline.reaches_recovery |= recorded::is_recovery(phase);
             // Later phases name the new leader, the group, the crash of a node, or the call that fails.
             let is_announcement = match action {
                 Some(Action::AwaitLeader | Action::SelectGroup | Action::PowerLoss | Action::CrashOnNewFile) => true,
@@ -200,7 +213,9 @@ impl Outline {
                 _ => false,
             };
             if !is_announcement {
-                outline.add(name);
+                // A phase without an action is something that has happened by itself, such as a restart after a disk error.
+                let counts_twice = action.is_none_or(Action::is_new_each_time);
+                lines.add(phase, counts_twice);
             }
             if outline.has_nodes {
                 continue;
@@ -210,29 +225,7 @@ impl Outline {
                 outline.beyond_course.push(fault.into());
             }
         }
-        outline
-    }
-
-    /// Whether the failure has happened after the end of all faults.
-    pub fn reaches_recovery(&self) -> bool {
-        self.steps.iter().any(|step| step == RECOVERY)
-    }
-
-    /// Adds a step, unless it only lets time pass or continues the one before.
-    fn add(&mut self, step: &str) {
-        let is_election = |step: &str| step.contains(" leads term ");
-        let counts_twice = step.contains("restarts") || step.starts_with("Admin") || step.starts_with("operation");
-        let last = self.steps.last().map_or("", String::as_str);
-        if let Some(((earlier, peers), (count, _))) = commands(last).zip(commands(step)).filter(|(a, b)| a.1 == b.1) {
-            let joined = format!("{} commands go {peers}", earlier.saturating_add(count));
-            self.steps.pop();
-            self.steps.push(joined);
-        } else if self.steps.iter().rev().take(2).filter(|it| is_election(it)).count() == 2 && is_election(step) {
-            self.steps.pop();
-            self.steps.push(format!("after more elections, {step}"));
-        } else if step != "no peer leads" && (step != last || counts_twice) {
-            self.steps.push(step.into());
-        }
+        Outline { steps: lines.texts, ..outline }
     }
 }
 
@@ -245,37 +238,8 @@ pub fn beyond_course(phase: Event<'_>) -> Option<&'static str> {
         }
         Action::StaleReplies => "replies that are more than 2.2 s late",
         Action::OneWay => "a one-way partition",
-        Action::Isolate if phase.field::<&str>("name")?.starts_with("in group ") => {
-            "a partition in a group of a sharded service"
-        }
+        Action::Isolate if recorded::is_in_group(phase) => "a partition in a group of a sharded service",
         Action::SlowService => "a slow service",
         _ => return None,
     })
-}
-
-/// Returns the number of commands in the text of a step, and where they go.
-fn commands(step: &str) -> Option<(u64, &str)> {
-    let (count, peers) =
-        step.split_once(" commands go ").or(step.strip_prefix("a command goes ").map(|it| ("1", it)))?;
-    Some((count.parse().ok()?, peers))
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn many_elections_in_a_row_are_two_steps() {
-        let mut outline = super::Outline::default();
-        (1..=5).for_each(|term| outline.add(&format!("peer 0 leads term {term}")));
-        assert_eq!(outline.steps, ["peer 0 leads term 1", "after more elections, peer 0 leads term 5"]);
-    }
-
-    #[test]
-    fn commands_in_a_row_are_one_step() {
-        let mut outline = super::Outline::default();
-        for step in ["a command goes to peer 0", "no peer leads", "2 commands go to peer 0", "a command goes to peer 1"]
-        {
-            outline.add(step);
-        }
-        assert_eq!(outline.steps, ["3 commands go to peer 0", "a command goes to peer 1"]);
-    }
 }

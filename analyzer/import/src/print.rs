@@ -90,11 +90,6 @@ fn is_marker(line: &str) -> bool {
     harness::is_marker(line) || rust_tests::is_marker(line)
 }
 
-/// The `msg` of a `log` event that is printed as `text`.
-pub(crate) fn template(text: &str) -> String {
-    text.replace('{', "{{").replace('}', "}}")
-}
-
 /// The term of a line that another format has parsed into its `text` and `fields`. It is only for display.
 pub(crate) fn guessed_term(text: &str, fields: &Fields) -> Option<u64> {
     Record { message: text.into(), fields: fields.clone(), ..Record::default() }.guessed_term(true)

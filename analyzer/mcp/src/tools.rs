@@ -209,9 +209,7 @@ impl Tools {
     pub(crate) async fn read_finding(&self, asked: ReadFinding, call: &Call) -> Result<String, String> {
         let mut command = self.examining("check", asked.run)?;
         command.arg("--verbose").args(asked.detector.map(|name| format!("--only={name}")));
-        let text = child::output(command, call).await?;
-        // `--verbose` ends with a list of each detector that does not apply, which says nothing about a finding.
-        Ok(text.split_once("\nnot applicable: ").map_or(&*text, |it| it.0).into())
+        child::output(command, call).await
     }
 
     pub(crate) async fn why(&self, asked: Why, call: &Call) -> Result<String, String> {

@@ -138,7 +138,7 @@ impl Replay {
     fn flow_of(&self, step: Number, operand: u32) -> Option<&program::Flow> {
         let (statement, program) = (self.log.statement(step)?, &self.log.program);
         let stored = self.log.values(step).filter_map(|(_, record)| program.operand(record.id())?.flow.as_ref());
-        let mut flows = Vec::from_iter(statement.flows.iter().chain(&statement.calls).chain(stored));
+        let mut flows = Vec::from_iter(statement.expressions().chain(stored));
         while let Some(flow) = flows.pop() {
             if flow.operand == operand {
                 return Some(flow);

@@ -4,6 +4,7 @@
 //! trace is in memory, and [`Page::write`] places them in the report of all runs. Every section has a size limit and
 //! states what it omits.
 
+mod answers;
 mod bands;
 mod finding;
 mod log;
@@ -15,6 +16,7 @@ mod summary;
 mod timeline;
 mod twin;
 mod values;
+pub mod view;
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -27,12 +29,13 @@ use self::markup::Markup;
 use crate::report::provenance::Provenance;
 use crate::report::twin::{Cause, Flaky};
 use crate::report::{self, Invocation, Report};
+use crate::words::answers::Answers;
 use crate::words::story::Stories;
 
 const STYLE: &str = include_str!("html/page.css");
-/// The policy allows nothing but this style sheet. After editing it, update the hash:
+/// The policy allows only this style sheet, and pictures that are part of the page. After editing it, update the hash:
 /// `openssl dgst -sha256 -binary analyzer/report/src/html/page.css | base64`
-const STYLE_HASH: &str = "7jUEItMKIbQkPuY2dO/93+jNeE0EyQeykQ/p8rhSYVQ=";
+const STYLE_HASH: &str = "Qu+5dwDcK744dNrlJUokCTQZvTyw1Gu3B59mQQzrEcU=";
 
 // With the style sheet and five lists, these limits keep a page below 2 MB.
 const FINDINGS_BYTES: usize = 1_300_000;
@@ -55,12 +58,13 @@ pub struct Page {
     provenance: Provenance,
     /// A flaky failure's cause, and the section with its twin.
     flaky: Option<(Cause, Markup)>,
+    view: Markup,
 }
 
 impl Page {
     /// Adds the figures for `report`, which must be the result of checking `facts`.
     pub fn add_run(&mut self, facts: &Facts<'_>, report: &Report, invocation: &Invocation) {
-        let run = Run { facts, report, stories: Stories::new(facts) };
+        let run = Run::new(facts, report);
         let cause = self.flaky.as_ref().map(|(cause, _)| cause);
         let groups = invocation.groups(report);
         for bug in groups.chunk_by(|_, next| next.depth > 0) {
@@ -88,6 +92,11 @@ impl Page {
         self.flaky = Some((flaky.cause.clone(), Markup::build(|out| twin::write(out, flaky, failing))));
     }
 
+    /// Adds what the viewer shows, in place of any other view.
+    pub fn add_view(&mut self, view: &view::View) {
+        self.view = Markup::build(|out| view::write(out, view));
+    }
+
     /// Writes the page. `report` is that of the only run, or those of all runs [appended](Report::append) in the order
     /// added.
     ///
@@ -104,6 +113,7 @@ impl Page {
         let body = Markup::build(|out| {
             summary::header(out, report, invocation, &headline, &self.tests);
             out.nest("main", |out| {
+                out.append(&self.view);
                 finding::index(out, report, &groups[..written]);
                 out.append(&findings);
                 self.flaky.iter().for_each(|(_, section)| out.append(section));
@@ -124,7 +134,7 @@ fn write_document(out: &mut dyn Write, headline: &str, body: &Markup) -> io::Res
         out,
         r#"<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"/>
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'sha256-{STYLE_HASH}'; base-uri 'none'; form-action 'none'"/>
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'sha256-{STYLE_HASH}'; img-src data:; base-uri 'none'; form-action 'none'"/>
 <meta name="viewport" content="width=device-width, initial-scale=1"/>
 {title}<style>{STYLE}</style></head>
 <body>{body}</body></html>"#
@@ -136,9 +146,14 @@ struct Run<'a, 't> {
     facts: &'a Facts<'t>,
     report: &'a Report,
     stories: Stories<'a, 't>,
+    answers: Answers<'a, 't>,
 }
 
-impl Run<'_, '_> {
+impl<'a, 't> Run<'a, 't> {
+    fn new(facts: &'a Facts<'t>, report: &'a Report) -> Self {
+        Run { facts, report, stories: Stories::new(facts), answers: Answers::new(facts, report.simulated) }
+    }
+
     fn time(&self, event: Event<'_>) -> String {
         report::log::Options { simulated: self.report.simulated, ..Default::default() }.stamp(event)
     }

@@ -19,7 +19,7 @@ pub struct Message<'t> {
     pub send: Option<EventId>,
     /// Where it was first received.
     pub recv: Option<EventId>,
-    /// Whether it has no id and no certain pair.
+    /// Whether its pair is a guess, or it has neither an id nor a pair.
     pub is_guess: bool,
     /// Where it was first dropped.
     pub drop: Option<EventId>,
@@ -61,8 +61,8 @@ pub fn messages<'t>(facts: &Facts<'t>) -> Vec<Message<'t>> {
     rows
 }
 
-/// Pairs each receive and drop with the latest send that has its id, preferring a send to the same peer. A receive without
-/// an id is paired by its content.
+/// Pairs each receive and drop with the latest send that has its id, preferring a send to the same peer. A receive that
+/// shares no id is paired by its content.
 fn recorded_messages<'t>(facts: &Facts<'t>) -> Vec<Message<'t>> {
     let trace = facts.trace();
     let mut rows: Vec<Message<'_>> = Vec::new();
@@ -75,11 +75,12 @@ fn recorded_messages<'t>(facts: &Facts<'t>) -> Vec<Message<'t>> {
             Body::MsgDrop(body) => (body.msg, body.method, body.from, body.to, body.msg_term),
             _ => continue,
         };
-        let pair = if id.is_none() { facts.guesses().received_at(event.id()) } else { None };
-        let earlier = match id {
+        let pair = trace.pairs().received_at(event.id());
+        let earlier = match (pair, id) {
             _ if event.kind() == Some(Kind::MsgSend) => None,
-            Some(id) => latest.get(&(id, receiver)).or_else(|| latest.get(&(id, None))).copied(),
-            None => pair.and_then(|pair| rows.binary_search_by_key(&pair.send, |row| row.first).ok()),
+            (Some(pair), _) => rows.binary_search_by_key(&pair.send, |row| row.first).ok(),
+            (None, Some(id)) => latest.get(&(id, receiver)).or_else(|| latest.get(&(id, None))).copied(),
+            (None, None) => None,
         };
         let index = earlier.unwrap_or(rows.len());
         if earlier.is_none() {
@@ -97,8 +98,8 @@ fn recorded_messages<'t>(facts: &Facts<'t>) -> Vec<Message<'t>> {
         let row = &mut rows[index];
         (row.method, row.term) = (row.method.or(method.map(Id::Text)), row.term.or(term));
         (row.sender, row.receiver) = (row.sender.or(sender), row.receiver.or(receiver));
-        if row.recv.is_none() && pair.is_some_and(|pair| pair.is_exact) {
-            row.is_guess = false;
+        if let (None, Some(pair)) = (row.recv, pair) {
+            row.is_guess = !pair.is_exact;
         }
         row.deliveries += u64::from(event.kind() == Some(Kind::MsgRecv));
         let step = match event.kind() {

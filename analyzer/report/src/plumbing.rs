@@ -1,6 +1,7 @@
 //! Separates what the user's program did from the notes of the simulator and the inner workings of a lab's tester.
 
 use peerscope_detect::course;
+use peerscope_format::print::{EXACT_TERM_FIELD, SECTION_FIELD};
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Trace};
 
@@ -65,9 +66,15 @@ pub fn is_search_field(event: Event<'_>, name: &str) -> bool {
     matches!(name, "rank" | "salt" | "rule" | "nth" | "own") && (event.is_search_note() || is_injection(event))
 }
 
-/// Whether this field of `event` only serves the check of lock orders, and says nothing about what the task does.
-pub fn is_lock_order_field(event: Event<'_>, name: &str) -> bool {
-    matches!(name, "class" | "synced") && matches!(event.kind(), Some(Kind::LockNew | Kind::LockAcquire))
+/// Whether this field of `event` only serves Peerscope, and says nothing about what the task does. Such are the fields
+/// for the check of lock orders, and those that tell the term of a line.
+pub fn is_recorder_field(event: Event<'_>, name: &str) -> bool {
+    match event.kind() {
+        Some(Kind::LockNew | Kind::LockAcquire) => matches!(name, "class" | "synced"),
+        Some(Kind::TermChange) => name == SECTION_FIELD,
+        Some(Kind::Log) => name == EXACT_TERM_FIELD,
+        _ => false,
+    }
 }
 
 /// Whether `event` is a preemption, pause or other fault that a search has injected.

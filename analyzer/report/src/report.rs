@@ -6,6 +6,7 @@
 
 mod build;
 pub mod ci;
+pub(crate) mod counts;
 pub mod custom;
 pub mod escape;
 pub mod excerpt;
@@ -27,7 +28,6 @@ pub mod style;
 pub mod template;
 pub(crate) mod text;
 pub mod twin;
-mod unseen;
 pub mod verdicts;
 
 use std::io::{self, Write};
@@ -46,8 +46,7 @@ pub use self::ci::Invocation;
 pub use self::groups::Group;
 pub use self::json::write as write_json;
 pub use self::style::Style;
-pub use self::text::digest;
-pub use self::text::write_without_next_steps;
+pub use self::text::{UNLINKED, digest, write_without_next_steps};
 pub use peerscope_trace::text::duration;
 
 /// Runs the detectors on `trace`. `problems` are those returned when it was read.
@@ -184,6 +183,8 @@ pub struct FindingNote {
     pub peers: Vec<String>,
     /// The term that it concerns.
     pub term: Option<u64>,
+    /// The log indexes that it concerns, the most important first.
+    pub indexes: Vec<u64>,
     /// The test's phase at that time.
     pub phase: Option<String>,
     /// The time in ns since the start of the trace.
@@ -367,7 +368,7 @@ impl Report {
     /// The lines of the program that [`Report::write_story_with`] shows before its aside, and those of the further
     /// errors that may have caused the failure just as well. The aside leaves room for both.
     pub fn lines_before_aside(&self) -> std::collections::BTreeSet<&str> {
-        let groups = self.groups();
+        let groups = self.groups_from_failure();
         let first = groups.chunk_by(|_, next| next.depth > 0).next().unwrap_or_default();
         let mut bug = first.iter().map(|group| &self.findings[group.shown]).peekable();
         let proven = bug.peek().copied().filter(|it| !it.is_cause_unknown());
@@ -414,13 +415,13 @@ impl Report {
 
     /// Whether the input has no event that a detector could check.
     pub fn checked_nothing(&self) -> bool {
-        self.findings.is_empty() && !self.has_clean_detector() && self.unseen.contains(&unseen::CHECKABLE_EVENTS)
+        self.findings.is_empty() && !self.has_clean_detector() && self.unseen.contains(&build::unseen::CHECKABLE_EVENTS)
     }
 
     /// Ignores `leaked-task` where there is no task to leak.
     pub(crate) fn has_clean_detector(&self) -> bool {
         let has_tasks = self.traces.iter().any(|trace| trace.tasks > 0);
-        let can_leak = has_tasks && !self.unseen.contains(&unseen::CHECKABLE_EVENTS);
+        let can_leak = has_tasks && !self.unseen.contains(&build::unseen::CHECKABLE_EVENTS);
         self.clean.iter().any(|name| can_leak || *name != registry::LEAKED_TASK)
     }
 

@@ -14,7 +14,7 @@ mod selector;
 mod tests;
 mod unseen;
 mod values;
-mod whole;
+pub(crate) mod whole;
 
 use peerscope_detect::detect::custom::{Custom, Timing};
 use peerscope_detect::facts::Facts;

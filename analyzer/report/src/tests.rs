@@ -5,4 +5,5 @@ mod diagnosis;
 mod hangs;
 mod scenario;
 mod silent_peer;
+mod stacks;
 mod stalls;

@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use peerscope_import::go::test_output::{Line as GoLine, Record};
 use peerscope_report::report::escape::{Escaped, clip};
@@ -44,6 +44,40 @@ pub(super) fn lines(directory: &Path) -> impl Iterator<Item = Line> {
     lines.flatten()
 }
 
+/// Reads the output while the command writes it.
+#[derive(Debug)]
+pub struct Growing {
+    path: PathBuf,
+    /// How many bytes have been returned as lines.
+    position: u64,
+}
+
+impl Growing {
+    /// Starts at the beginning of the output in `directory`, which need not exist yet.
+    pub fn new(directory: &Path) -> Growing {
+        Growing { path: directory.join(OUTPUT), position: 0 }
+    }
+
+    /// Whether the command has printed anything.
+    pub fn has_begun(&self) -> bool {
+        self.path.metadata().is_ok_and(|file| file.len() > 0)
+    }
+
+    /// Returns the lines since the last call. One without a line end is held back until the command `has_ended`.
+    pub fn next_lines(&mut self, has_ended: bool) -> Vec<String> {
+        let mut bytes = Vec::new();
+        let _ = File::open(&self.path).and_then(|mut file| {
+            file.seek(SeekFrom::Start(self.position))?;
+            file.read_to_end(&mut bytes)
+        });
+        if !has_ended {
+            bytes.truncate(bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1));
+        }
+        self.position += bytes.len() as u64;
+        String::from_utf8_lossy(&bytes).lines().filter_map(Line::decode).map(|line| line.text).collect()
+    }
+}
+
 /// The end of the output.
 #[derive(Debug)]
 pub struct Tail(pub String);
@@ -74,5 +108,22 @@ impl Tail {
         let skipped = self.0.lines().count().saturating_sub(MAX_LINES);
         let mut lines = (skipped > 0).then_some("...").into_iter().chain(self.0.lines().skip(skipped));
         lines.try_for_each(|line| writeln!(out, "{}", Escaped(clip(&line.replace('\t', "    "), 400))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_is_returned_once_when_it_is_complete() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut growing = Growing::new(directory.path());
+        assert!(!growing.has_begun() && growing.next_lines(false).is_empty());
+        let mut file = File::create(directory.path().join(OUTPUT)).unwrap();
+        file.write_all(b"one\ntw").unwrap();
+        assert_eq!(growing.next_lines(false), ["one"]);
+        file.write_all(b"o\nthree").unwrap();
+        assert_eq!(growing.next_lines(true), ["two", "three"]);
     }
 }

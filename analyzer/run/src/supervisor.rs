@@ -106,7 +106,8 @@ impl Supervisor {
             if report.has_fatal_hang(ns(stall)) {
                 return Some((StopReason::Hang, End::Hung(stall)));
             }
-            if report.may_have_hung_for(ns(stall)) && std::mem::take(&mut self.announces) {
+            let is_suspect = report.may_have_hung_for(ns(stall)) || report.has_overdue_wait(ns(stall));
+            if is_suspect && std::mem::take(&mut self.announces) {
                 self.observer.possible_hang();
             }
             None

@@ -6,7 +6,7 @@ use std::fmt;
 use std::path::Path;
 
 use peerscope_detect::detect::registry;
-use peerscope_detect::finding::{Severity, TEST_FAILED};
+use peerscope_detect::finding::{OVERDUE_WAIT, Severity, TEST_FAILED};
 use peerscope_explore::fairness;
 use peerscope_report::report::twin::Unsynced;
 use peerscope_report::report::{FindingNote, Options, Report};
@@ -148,13 +148,39 @@ pub fn fails(finding: &FindingNote, options: &Options) -> bool {
 }
 
 /// The start of the chain of causes that leads to `finding`.
+///
+/// An overdue wait is no such cause. An injected delay can make any wait long, so the failure must be judged by itself.
 pub(crate) fn root_of<'r>(finding: &'r FindingNote, report: &'r Report) -> &'r FindingNote {
     let mut root = finding;
     // A cause precedes its consequences, so this ends.
-    while let Some(id_of_cause) = root.caused_by.first()
-        && let Some(cause_of_root) = report.findings.iter().find(|finding| finding.id == *id_of_cause)
-    {
-        root = cause_of_root;
+    while let Some(cause) = direct_causes(root, report).find(|cause| cause.detector != OVERDUE_WAIT) {
+        root = cause;
     }
     root
+}
+
+/// The findings that are linked to `finding` as its causes, the best first.
+pub(crate) fn direct_causes<'r>(finding: &'r FindingNote, report: &'r Report) -> impl Iterator<Item = &'r FindingNote> {
+    finding.caused_by.iter().filter_map(|id| report.findings.iter().find(|cause| cause.id == *id))
+}
+
+#[cfg(test)]
+mod tests {
+    use peerscope_trace::testing::trace_from_jsonl;
+
+    use super::*;
+
+    #[test]
+    fn a_failure_keeps_its_identity_beside_an_overdue_wait() {
+        let trace = trace_from_jsonl(
+            r#"{"ts":1,"test":"T","task":1,"kind":"test.begin","name":"T"}
+            {"ts":2,"test":"T","task":2,"kind":"chan.send","chan":"c","src":"a.go:7"}
+            {"ts":2000000000,"test":"T","task":1,"kind":"test.end","verdict":"fail","src":"a_test.go:9"}"#,
+        );
+        let options = Options::default();
+        let report = peerscope_report::report::check(&trace, &[], &options);
+        assert_eq!(report.findings[0].detector, OVERDUE_WAIT);
+        let (cause, _) = of(End::Status(1), Some(Ok(report)), &options).expect("a failure");
+        assert_eq!(cause.to_string(), "test-failed at a_test.go:9");
+    }
 }

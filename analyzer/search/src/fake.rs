@@ -72,7 +72,7 @@ pub(crate) struct FakeTest {
     pub(crate) refuses: fn(u64, &str) -> bool,
     /// Whether the trace of the run with this seed is incomplete.
     pub(crate) loses_events: fn(u64) -> bool,
-    /// What it records at its start, by the seed.
+    /// What it records at its start, by the seed. The field `idle_ns` lets that much time pass before its event.
     pub(crate) more_events: fn(Option<u64>) -> Vec<Value>,
     /// What it also records if the run names further tests.
     pub(crate) events_with_others: Vec<Value>,
@@ -169,6 +169,8 @@ impl FakeTest {
                     (event["what"], event["point"], event["for"]) =
                         (json!("pause"), json!("lock"), json!(number("for")));
                     events.push(event);
+                    // The length of a pause matters only to a test that can measure it.
+                    events.push(json!({"kind": "log", "topic": "clock", "task": 2, "read": true}));
                 } else if field("point") != Some("lock") || !is_drawn {
                     continue;
                 } else if field("effect") == Some("preempt") && now.preempted.insert(line) {
@@ -394,6 +396,7 @@ impl Target for Fake {
         }
         let meta = json!({"language": "go", "simulated": true, "choices": selected[0].choices});
         let (mut lines, mut has_failed) = (vec![json!({"peerscope": 1, "meta": meta})], false);
+        let mut idle_ns = 0;
         for group in selected.chunk_by(|one, next| one.top() == next.top()) {
             // A test ends with its first subtest that fails.
             let earlier = || selected.iter().map(|it| it.name).take_while(|name| *name != group[0].name).collect();
@@ -403,11 +406,12 @@ impl Target for Fake {
             for mut event in
                 [json!({"kind": "test.begin", "task": 1, "name": group[0].top()})].into_iter().chain(events)
             {
-                (event["ts"], event["test"]) = (json!(10 * lines.len()), json!(group[0].top()));
+                idle_ns += event["idle_ns"].as_u64().unwrap_or(0) as usize;
+                (event["ts"], event["test"]) = (json!(10 * lines.len() + idle_ns), json!(group[0].top()));
                 lines.push(event);
             }
         }
-        lines.push(json!({"ts": 10 * lines.len(), "kind": "process.end", "how": "exit 0"}));
+        lines.push(json!({"ts": 10 * lines.len() + idle_ns, "kind": "process.end", "how": "exit 0"}));
         write(place, &lines);
         has_failed |= selected.iter().any(|test| (test.fails_process)(run.seed));
         let was_slowed = selected[0].is_slowed;

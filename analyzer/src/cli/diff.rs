@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use peerscope_report::diff;
-use peerscope_report::report;
+use peerscope_report::report::{self, twin::PASSING};
 use peerscope_search::results::Exit;
 use peerscope_search::soak::kept_runs;
 
@@ -27,7 +27,7 @@ Exit status:
 #[derive(clap::Args)]
 #[command(after_help = HELP)]
 pub(super) struct Args {
-    /// A passing run or a directory of them; without BAD, the output directory of `soak` [default: the latest soak]
+    /// A passing run or a directory of them; without BAD, the output directory of `soak` or the number of a bug [default: the latest run]
     good: Option<PathBuf>,
     /// A failing run, a directory of them, or the number of a bug
     bad: Option<PathBuf>,
@@ -50,15 +50,19 @@ type Runs = Vec<Vec<PathBuf>>;
 
 pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let settings = input::read_settings(args.settings)?;
-    let good_path = args.good.as_deref().map_or_else(runs::latest_output, |good| runs::one(Some(good)))?;
-    let bad_path = runs::one(Some(args.bad.as_ref().unwrap_or(&good_path)))?;
+    let first = args.good.as_deref().map_or_else(runs::latest_soak_or_run, |good| runs::one(Some(good)))?;
+    let bad_path = runs::one(Some(args.bad.as_ref().unwrap_or(&first)))?;
+    let twin = Some(first.join(PASSING)).filter(|twin| args.bad.is_none() && twin.is_dir());
+    let has_twin = twin.is_some();
+    let good_path = twin.unwrap_or(first);
     let name = good_path.display();
     let (good, good_failed) = list(&good_path, false)?;
     let (bad, bad_failed) = list(&bad_path, true)?;
-    let known_to_fail = bad_failed && !good_failed && good != bad;
+    let known_to_fail = has_twin || bad_failed && !good_failed && good != bad;
     if args.bad.is_none() && !known_to_fail {
-        let expected = "a soak with traces of both passing and failing runs";
-        return Err(Failure::Usage(format!("{name} is not the output of {expected}; pass both GOOD and BAD")));
+        return Err(Failure::Usage(format!(
+            "{name} does not hold both a passing and a failing run; pass GOOD and BAD"
+        )));
     }
     let (good, bad) = (without(&good, &bad), without(&bad, &good));
     let mut options = diff::Options::default();

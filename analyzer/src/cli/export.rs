@@ -2,6 +2,7 @@
 
 mod rows;
 
+use std::cell::Cell;
 use std::collections::HashSet;
 use std::io::Write;
 use std::path::PathBuf;
@@ -90,6 +91,7 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
     let mut writer = Writer::new(&mut out, args.format, &projection);
     // Without `--merge`, the listing has already decided which files belong to a run.
     let open = if args.merge { input::open_with } else { input::open_files };
+    let (has_kept, mut misses) = (Cell::new(false), Vec::new());
     for run in named_runs(&args) {
         let (name, Reading { mut trace, problems, .. }) =
             match run.and_then(|(name, files)| Ok((name, open(&files, &settings)?))) {
@@ -107,9 +109,16 @@ pub(super) fn run(mut args: Args) -> Result<Exit, Failure> {
             input::mention_unpaired_rpcs(&facts);
         }
         writer.begin_run(has_run.then_some(&name))?;
-        let keeps = selection.keeps(&facts);
+        let passes = selection.keeps(&facts);
+        let keeps = |event| {
+            let is_kept = passes(event);
+            has_kept.set(has_kept.get() || is_kept);
+            is_kept
+        };
         projection.scan(&Input::new(&facts).with_settings(&settings).keeping(&keeps), &mut writer)?;
+        misses = if has_kept.get() { Vec::new() } else { selection.misses(&facts) };
     }
     out.flush()?;
+    input::say(&misses);
     Ok(exit)
 }

@@ -6,7 +6,6 @@ mod seen;
 use peerscope_detect::facts::Facts;
 use peerscope_report::plumbing::Plumbing;
 use peerscope_report::report::log;
-use peerscope_report::words::filter::hints;
 use peerscope_search::results::Exit;
 use peerscope_trace::model::Trace;
 use peerscope_trace::read::{self, Reading};
@@ -116,13 +115,9 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
 fn notes(page: &Page, facts: &Facts<'_>, has_printed: bool, is_short: bool) -> Vec<String> {
     let trace = facts.trace();
     let selection = &page.selection;
-    let mut notes = log::misses(trace, &selection.options);
-    if notes.is_empty() && !has_printed {
-        if !selection.query.is_empty() {
-            notes.push(hints(&selection.query, facts, None).unwrap_or_else(|| "no event matches all filters".into()));
-        } else if selection.is_own || is_short {
-            notes.push("no line of the program itself matches".into());
-        }
+    let mut notes = if has_printed { log::misses(trace, &selection.options) } else { selection.misses(facts) };
+    if notes.is_empty() && !has_printed && (selection.is_own || is_short) {
+        notes.push("no line of the program itself matches".into());
     }
     if page.hides_plumbing {
         let plumbing = Plumbing::of(trace);

@@ -6,6 +6,7 @@ use peerscope_report::report::escape::quoted;
 use peerscope_run::latest::{self, Latest};
 use peerscope_run::simulation::recipe::Recipe;
 use peerscope_search::bugs::List;
+use peerscope_search::soak::kept_runs;
 use peerscope_trace::read::{self, RunFiles};
 
 use super::{Failure, input, progress};
@@ -21,6 +22,9 @@ pub(super) struct Traces {
 
 impl Traces {
     pub(super) fn paths(&self) -> Result<Vec<PathBuf>, Failure> {
+        if self.paths.iter().filter_map(|path| bug_number(path)).count() > 1 {
+            return Err(Failure::Usage("the runs of different bugs cannot be merged; name one bug".into()));
+        }
         all(&self.paths)
     }
 }
@@ -41,6 +45,11 @@ pub(super) fn one(argument: Option<&Path>) -> Result<PathBuf, Failure> {
     }
 }
 
+/// Returns all runs of the latest soak, or else the latest run.
+pub(super) fn latest_soak_or_run() -> Result<PathBuf, Failure> {
+    of_latest(|latest| if matches!(kept_runs(&latest.output), Ok(Some(_))) { Some(latest.output) } else { latest.run })
+}
+
 /// Returns all runs of the latest search or soak, or else the latest run.
 pub(super) fn latest_output() -> Result<PathBuf, Failure> {
     of_latest(|latest| latest.run.and(Some(latest.output)))
@@ -54,8 +63,8 @@ fn of_latest(choose: fn(Latest) -> Option<PathBuf>) -> Result<PathBuf, Failure> 
     };
     // An older run is not taken instead, because it may be of other code.
     let Some(path) = choose(latest).filter(|path| path.exists()) else {
-        let advice = "name a trace or a bug, or keep a run that passes with `peerscope test --keep`";
-        return Err(Failure::Input(format!("the latest run of this project was not kept; {advice}")));
+        let advice = "name a trace or a bug, or pass `--keep` to `test` or `soak`";
+        return Err(Failure::Input(format!("the latest command of this project has kept no trace; {advice}")));
     };
     input::say(&[format!("reading the latest run, {}", quoted(&path))]);
     Ok(path)

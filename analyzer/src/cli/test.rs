@@ -4,6 +4,7 @@ mod passed;
 mod printed;
 mod retries;
 mod scheduled;
+mod suggestion;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -173,6 +174,8 @@ fn enter(args: Args, instead: Option<Instead<'_>>) -> Result<Exit, Failure> {
 
 /// `inside` has the options with which a replay gets to the same call of a wrapper.
 fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_>>) -> Result<Exit, Failure> {
+    // A replay repeats a failure that a search has found already.
+    let is_first_run_in_real_time = !args.simulation.simulate && args.schedule.is_none() && inside.is_empty();
     let repeated = [args.selection.words(), inside].concat();
     let settings = args.selection.settings()?;
     if args.print_mapping {
@@ -186,7 +189,9 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
         return output::print(Exit::Clean, |out| lines.iter().try_for_each(|line| writeln!(out, "{}", Escaped(line))));
     }
     let stream = if args.format == ReportFormat::Text { Stream::Stdout } else { Stream::Stderr };
-    let printer = args.live.selection()?.map(|selection| Printer::new(selection, stream));
+    // With --verbose, all output is copied as it is.
+    let shows_output = !args.verbose && args.go.instrument().project(&args.command).is_some();
+    let printer = args.live.selection()?.map(|selection| Printer::new(selection, stream).showing_output(shows_output));
     let program = PathBuf::from(&args.command[0]);
     let schedule = args.schedule.as_deref().map(|path| schedules::load(path).map(|it| (path, it))).transpose()?;
     if let Some((_, schedule)) = &schedule {
@@ -224,7 +229,10 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
         None => schedules::Fitted::default(),
     };
     let directory = cache::run_directory(args.output.as_deref())?;
-    latest::set(launcher.session().source_root(), &directory, Some(&directory));
+    // The replay for a question is no run of the user's, and may be of edited code.
+    if instead.is_none() {
+        latest::set(launcher.session().source_root(), &directory, Some(&directory));
+    }
     let Args { verbose, values, save, format, .. } = args;
     let wanted = Wanted { keep: args.keep || args.output.is_some(), verbose, values, save, format };
     let mut printed = Printed::default();
@@ -322,6 +330,9 @@ fn run_command(mut args: Args, inside: Vec<OsString>, instead: Option<Instead<'_
         }
     }
     let results = RunResults::new(outcome, Tail::read(&directory), (replays, detailed), launcher.session())?;
+    if is_first_run_in_real_time && results.exit() == Exit::Found {
+        suggestion::write_search(&mut printed.after, launcher.session())?;
+    }
     let keep = wanted.keep || results.need_attention() || printed.has_files;
     if !keep {
         // A later run removes what is left.

@@ -63,7 +63,7 @@ table! {
     /// One row per one-way message. `event` is the `msg.send`, or the receive or drop if no send matches it. A value that
     /// one peer receives from another through a channel is also a message, whose `event` is the `chan.sent`.
     MESSAGES = "messages", |input, trace| for message in messages(input.facts), head trace.event(message.first);
-    /// The message's id. If it is null, the message used a channel, or was paired by its content
+    /// The message's id. If it is null, the message used a channel, or was recorded without one
     msg: Text = message.id,
     /// The message type, or what reports call the channel
     method: Text = message.label.map(Id::Text).or(message.method),
@@ -85,7 +85,7 @@ table! {
     recv_event: Event = message.recv,
     /// The first `msg.drop`
     drop_event: Event = message.drop,
-    /// Whether the message has no id and no certain pair. Its `outcome`, `latency_ns`, `deliveries` and `recv_event` may then be wrong
+    /// Whether the two ends of the message share no id and are no certain pair. Its `outcome`, `latency_ns`, `deliveries` and `recv_event` may then be wrong
     guessed: Bool = message.is_guess,
 }
 

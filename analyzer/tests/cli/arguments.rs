@@ -3,6 +3,13 @@
 use super::common::{CLEAN, Folder, TWO_LEADERS, commands, peerscope, peerscope_in};
 
 #[test]
+fn an_unknown_option_is_not_suggested_as_the_command_to_run() {
+    let run = peerscope(&["test", "--simulat", "--", "go", "test"]);
+    assert_eq!(run.status, 2);
+    assert!(run.err.contains("'--simulate'") && !run.err.contains("as a value"), "{}", run.err);
+}
+
+#[test]
 fn unusable_arguments_are_reported_on_stderr_with_a_hint() {
     let folder = Folder::new();
     let trace = folder.file("run.jsonl", CLEAN);
@@ -155,5 +162,30 @@ fn without_an_argument_a_command_reads_the_latest_run_of_its_project() {
     assert!(run("convert clean.jsonl").err.contains("name both <IN> and <OUT>"));
 
     assert_eq!(run("run -- true").status, 0);
-    assert!(run("check").err.contains("was not kept"), "an older run is not taken instead");
+    assert!(run("check").err.contains("has kept no trace"), "an older run is not taken instead");
+    assert!(run("log 8 9").err.contains("name one bug"));
+}
+
+#[test]
+fn diff_compares_the_run_of_a_bug_with_its_passing_twin() {
+    let folder = Folder::new();
+    std::fs::create_dir_all(folder.0.path().join("bug/passing")).unwrap();
+    folder.file("bug/a.jsonl", TWO_LEADERS);
+    folder.file("bug/passing/a.jsonl", CLEAN);
+    let done = peerscope_in(folder.0.path(), &["diff", "bug"]);
+    assert_eq!(done.status, 1, "{}{}", done.out, done.err);
+    assert!(peerscope_in(folder.0.path(), &["diff", "bug/passing"]).err.contains("pass GOOD and BAD"));
+}
+
+#[test]
+fn export_and_log_both_say_why_a_filter_selects_nothing() {
+    let folder = Folder::new();
+    folder.file("clean.jsonl", CLEAN);
+    for command in ["log", "export"] {
+        let run =
+            |filter: [&str; 2]| peerscope_in(folder.0.path(), &[command, "clean.jsonl", filter[0], filter[1]]).err;
+        assert!(run(["--task", "99"]).contains("no task `99` in the trace"), "{command}");
+        assert!(run(["--where", "src:nowhere.go"]).contains("no "), "{command}");
+        assert_eq!(run(["--time", "0s..9s"]).matches("no ").count(), 0, "{command}");
+    }
 }

@@ -144,9 +144,11 @@ fn a_correct_raft_shows_its_leaders_and_arrows_and_no_finding() {
     with_trace("a_correct_raft_shows_its_leaders_and_arrows_and_no_finding", false, |trace| {
         let report = peerscope(&["check", trace]);
         assert!(report.status == 0 && report.out.contains("no findings"), "{}{}", report.out, report.err);
-        // Only ids would complete its round trips, so no gap asks for fields.
-        let gaps = peerscope(&["check", "--format", "json", trace]).out;
-        assert!(gaps.contains("messages without ids") && !gaps.contains("round trips in full"), "{gaps}");
+        let checked = json(&peerscope(&["check", "--format", "json", trace]).out);
+        let clean = checked["clean"].to_string();
+        for detector in ["leader-without-majority", "stale-reply-acted-on", "higher-term-ignored"] {
+            assert!(clean.contains(detector), "{detector}: {checked:#}");
+        }
 
         let rows = |table| -> Vec<_> {
             peerscope(&["export", "--table", table, "--format", "jsonl", trace]).out.lines().map(json).collect()

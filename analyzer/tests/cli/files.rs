@@ -57,7 +57,7 @@ fn run_keeps_the_previous_trace_and_suggestions_are_quoted() {
     folder.file("my run.pscope", TWO_LEADERS);
     peerscope_in(folder.0.path(), &["run", "-o", "my run.pscope", "sh", "-c", "echo >\"$PEERSCOPE_TRACE\""]);
     let run = peerscope_in(folder.0.path(), &["check", "my run.earlier/1.pscope"]);
-    assert!(run.out.contains("peerscope log 'my run.earlier/1.pscope' --around"), "{}", run.out);
+    assert!(run.out.contains("peerscope state 'my run.earlier/1.pscope' --at"), "{}", run.out);
 }
 
 #[cfg(unix)]

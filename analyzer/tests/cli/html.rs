@@ -238,3 +238,25 @@ fn an_error_in_the_last_run_displaces_the_figures_of_warnings() {
     assert!(texts(&page, "omitted").concat().contains("the diagram"));
     assert!(texts(&page, "proof")[0].contains("RequestVote"));
 }
+
+#[test]
+fn a_finding_has_the_answers_about_its_witnesses_and_draws_a_lost_reply() {
+    let start =
+        |peer: u32| json!({"peer": peer, "term": 0, "kind": "peer.start", "how": "fresh", "members": [0, 1, 2]});
+    let request = |rpc: u32, from: u32, outcome: &str| {
+        [
+            json!({"peer": from, "term": 1, "task": from, "kind": "role", "role": "candidate"}),
+            json!({"peer": from, "term": 1, "task": from, "kind": "rpc.send", "rpc": rpc, "to": 2, "method": "RequestVote"}),
+            json!({"peer": 2, "term": 1, "task": 2, "kind": "rpc.recv", "rpc": rpc}),
+            json!({"peer": 2, "term": 1, "task": 2, "kind": "vote", "for": from}),
+            json!({"peer": 2, "term": 1, "task": 2, "kind": "rpc.reply", "rpc": rpc, "granted": true}),
+            json!({"peer": from, "term": 1, "task": from, "kind": "rpc.return", "rpc": rpc, "outcome": outcome}),
+        ]
+    };
+    let events = (0..3).map(start).chain(request(1, 0, "dropped")).chain(request(2, 1, "ok"));
+    let folder = Folder::new();
+    let page = page(&[&folder.file("votes.jsonl", trace(events)), "--only", "double-vote"], 1);
+    assert!(texts(&page, "summary").contains(&"Election of term 1: peer 0 did not become leader".into()));
+    assert!(texts(&page, "li").contains(&"peer 2: granted; reply lost; reason not recorded".into()));
+    assert_eq!(texts(&page, "proof lost").len(), 3, "a line and its cross");
+}

@@ -60,7 +60,7 @@ fn waiting_tasks_are_reported_again_after_a_change() {
     program.send(libc::SIGKILL);
     // The final report is worded as for a finished run.
     let last = stuck.reads_until("problem: cut-off");
-    assert!(last.contains(", 0 not waiting, at ") && last.contains(" since "), "{last}");
+    assert!(last.contains(", 0 others, at ") && last.contains(" since "), "{last}");
     assert_eq!(stuck.ends().0, 1, "tasks waited when it ended");
 }
 

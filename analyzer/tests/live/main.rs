@@ -7,6 +7,7 @@ mod agreement;
 mod children;
 mod cluster;
 mod common;
+mod dprintf;
 mod failures;
 mod follow;
 mod interrupted;

@@ -41,7 +41,7 @@ fn sigquit_prints_the_wait_for_graph_of_a_hung_program() {
         format!(
             "\
 --- peerscope: running ---
-3 tasks wait, 0 not waiting, TIME after the start
+3 tasks wait, 0 others, TIME after the start
 
 cycle: 2 tasks of peers 0 and 1 wait for each other
 {}

@@ -6,35 +6,59 @@ use std::time::Duration;
 use peerscope::sync::{Barrier, Condvar, Mutex, mpsc};
 use peerscope::thread;
 
-/// The name, whether it hangs, and the program. The others end by themselves.
-pub(crate) const SCENARIOS: &[(&str, bool, fn())] = &[
-    ("lock cycle", true, lock_cycle),
-    ("lock cycle with a ticker", true, || with_ticker(lock_cycle)),
-    ("channel cycle", true, channel_cycle),
-    ("channel cycle with a ticker", true, || with_ticker(channel_cycle)),
-    ("sender kept", true, sender_kept),
-    ("leaked guard", true, leaked_guard),
-    ("missed notification", true, missed_notification),
-    ("quiet pool", false, quiet_pool),
-    ("quiet pool with a ticker", false, || with_ticker(quiet_pool)),
-    ("slow lock holder", false, slow_holder),
-    ("untracked sender", false, untracked_sender),
-    ("timed wait", false, timed_wait),
+/// What the tools must report about a scenario.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
+    /// Nothing can end its waits, which is an error.
+    Hangs,
+    /// It never ends, but a task can still run. That gets a warning, and stops no run.
+    Overdue,
+    /// It ends, after a wait that may get a warning.
+    Slow,
+    /// It ends, and gets no report.
+    Ends,
+}
+
+const SCENARIOS: &[(&str, Fate, fn())] = &[
+    ("lock cycle", Fate::Hangs, lock_cycle),
+    ("lock cycle with a ticker", Fate::Hangs, || with_ticker(lock_cycle)),
+    ("channel cycle", Fate::Hangs, channel_cycle),
+    ("sender kept", Fate::Hangs, sender_kept),
+    ("leaked guard", Fate::Hangs, leaked_guard),
+    ("missed notification", Fate::Hangs, missed_notification),
+    ("channel cycle with a ticker", Fate::Overdue, || with_ticker(channel_cycle)),
+    ("request under a lock", Fate::Overdue, || with_ticker(request_under_lock)),
+    ("silent lock holder", Fate::Overdue, || untracked_sleep_under_lock(Duration::from_secs(3_600))),
+    ("slow lock holder", Fate::Slow, || untracked_sleep_under_lock(QUIET)),
+    ("quiet pool", Fate::Ends, quiet_pool),
+    ("quiet pool with a ticker", Fate::Ends, || with_ticker(quiet_pool)),
+    ("untracked sender", Fate::Ends, untracked_sender),
+    ("timed wait", Fate::Ends, timed_wait),
+    ("marked senders", Fate::Ends, marked_senders),
 ];
 
 /// Longer than any consumer needs to declare a hang.
 const QUIET: Duration = Duration::from_secs(3);
 
-/// Runs the scenario called `name`.
-pub(crate) fn play(name: &str) {
-    SCENARIOS.iter().find(|(known, ..)| *known == name).unwrap_or_else(|| panic!("no scenario `{name}`")).2();
+fn find(name: &str) -> &'static (&'static str, Fate, fn()) {
+    SCENARIOS.iter().find(|(known, ..)| *known == name).unwrap_or_else(|| panic!("no scenario `{name}`"))
 }
 
-/// Calls `test` for all scenarios in parallel, with the name and whether it hangs.
-pub(crate) fn for_each(test: fn(&str, bool)) {
+/// Runs the scenario called `name`.
+pub(crate) fn play(name: &str) {
+    find(name).2();
+}
+
+/// The time limit for the scenario called `name`, in seconds. Only one that stays overdue reaches it.
+pub(crate) fn time_limit(name: &str) -> u64 {
+    if find(name).1 == Fate::Overdue { 6 } else { 60 }
+}
+
+/// Calls `test` for all scenarios in parallel, with the name and the fate of each.
+pub(crate) fn for_each(test: fn(&str, Fate)) {
     std::thread::scope(|scope| {
-        for (name, hangs, _) in SCENARIOS {
-            std::thread::Builder::new().name((*name).into()).spawn_scoped(scope, move || test(name, *hangs)).unwrap();
+        for (name, fate, _) in SCENARIOS {
+            std::thread::Builder::new().name((*name).into()).spawn_scoped(scope, move || test(name, *fate)).unwrap();
         }
     });
 }
@@ -71,6 +95,34 @@ fn channel_cycle() {
     actors.into_iter().for_each(|actor| actor.join().unwrap());
 }
 
+/// The client holds the lock that the server needs for its reply.
+fn request_under_lock() {
+    let (accounts, (submit, requests)) = (&Mutex::named("accounts", 0), mpsc::channel::<mpsc::Sender<u32>>());
+    thread::scope(|scope| {
+        let _held = accounts.lock().unwrap();
+        scope.spawn(move || requests.iter().for_each(|reply| reply.send(*accounts.lock().unwrap()).unwrap()));
+        let (reply, response) = mpsc::channel();
+        submit.send(reply).unwrap();
+        response.recv().unwrap();
+    });
+}
+
+/// A daemon and a sender on an external channel both wait long for room.
+fn marked_senders() {
+    let ((to_plain, plain), (to_external, external)) = (mpsc::sync_channel(0), mpsc::sync_channel(0));
+    external.mark_external();
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            peerscope::mark_daemon();
+            to_plain.send(()).unwrap();
+        });
+        scope.spawn(move || to_external.send(()).unwrap());
+        thread::sleep(QUIET);
+        plain.recv().unwrap();
+        external.recv().unwrap();
+    });
+}
+
 fn sender_kept() {
     let (submit, jobs) = mpsc::channel();
     let worker = thread::spawn(move || jobs.iter().count());
@@ -103,13 +155,13 @@ fn quiet_pool() {
     });
 }
 
-fn slow_holder() {
+fn untracked_sleep_under_lock(length: Duration) {
     let (lock, held) = (Mutex::new(()), Barrier::new(2));
     thread::scope(|scope| {
         scope.spawn(|| {
             let _guard = lock.lock().unwrap();
             held.wait();
-            std::thread::sleep(QUIET);
+            std::thread::sleep(length);
         });
         held.wait();
         drop(lock.lock());

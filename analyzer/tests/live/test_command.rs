@@ -78,6 +78,14 @@ fn a_finding_fails_only_its_test_and_keeps_the_traces() {
 }
 
 #[test]
+fn a_failure_in_real_time_ends_with_the_search_for_it() {
+    let stage = Stage::new();
+    write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[0, 1])]);
+    let text = expect(&mut with_go(&stage, "test --skip data-race go test -run A|B", "record a.jsonl 1"), 1, &[]);
+    assert!(text.ends_with("next:   peerscope search --skip data-race -- go test -run 'A|B'\n"), "{text}");
+}
+
+#[test]
 fn a_wrong_state_mapping_is_a_gap_instead_of_raft_findings() {
     let (stage, gap) = (Stage::new(), "the Raft state mapping failed verification: term");
     write_trace(&stage, "a.jsonl", &[("TestA", "pass", &[0, 1])]);

@@ -24,6 +24,8 @@ fn scenarios_find_and_replay_a_bug_of_the_sample_raft() {
     let bug = &[("LAB_BUG", "OnlyNewestApplied")];
     let done = run(search, bug).expect(1, &["fails in a scenario", "leads term", "gets a command every"]);
     run(done.line("replay: "), bug).expect(1, &["applies index"]);
+    let fields = [r#""checked_peer":"#, r#""checked_index":"#, r#""election":true"#];
+    run("peerscope convert -", &[]).expect(0, &fields);
 
     fs::write(directory.path().join("lib.rs"), include_str!("scenarios/ideal.rs")).unwrap();
     run(&search.replace("-n 4", "-n 20"), &[]).expect(0, &["0 of 20 scenarios failed"]);

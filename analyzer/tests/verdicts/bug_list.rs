@@ -282,7 +282,7 @@ fn the_folded_failures_of_a_lab_stay_in_json_in_the_list_and_in_confirm() {
     };
     // A leader takes no command, and each test notices that at a line of its own.
     lab.expect("sed -i 's/if rf.role != Leader {/if rf.role == Leader {/' raft/raft.go && commit", 0, "");
-    let one_entry = "^fail.*: test-failed$\n^and 2 other failures, in .*; fix this first\nnot This is bug 2";
+    let one_entry = "^fail.*: test-failed$\n^and 2 other failures, with no proven link\nnot This is bug 2";
     lab.expect(&run("search --seed 1 -n 1"), 1, one_entry);
     let json = lab.expect(&format!("{} 2>/dev/null", run("search --seed 1 -n 1 --format json")), 1, "");
     let report: serde_json::Value = serde_json::from_str(&json).unwrap();

@@ -1,8 +1,8 @@
-//! `test --log` on the sample lab, which has no tracing code and whose debug output is off.
+//! `test --log` on Go code that has no tracing code and whose debug output is off.
 
 use std::path::Path;
 
-use crate::project::Project;
+use crate::project::{Project, folder};
 
 #[test]
 #[ignore = "needs Go"]
@@ -20,4 +20,16 @@ fn each_simulated_test_prints_its_lines_once_and_in_one_piece() {
     // The replays of a failure print nothing, and the report ends with the last lines.
     let failed = project.expect(&format!("export LAB_BUG=stale-votes; {}", test("")), 1, "lines of TestStaleVotes:$");
     assert_eq!(failed.matches("=== TestStaleVotes").count(), 1, "{failed}");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn each_line_that_a_script_prints_is_shown_once() {
+    let project = Project::new(folder("passes/slash_in_subtest"));
+    let main = r#"func main() { fmt.Println("by fmt"); log.Print("by log"); os.Stdout.WriteString("by hand\n") }"#;
+    project.write("say/main.go", &format!("package main\n\nimport (\"fmt\"; \"log\"; \"os\")\n\n{main}\n"));
+    project.write("test.sh", "echo '*** Starting'; go run ./say; echo '--- say: PASS'\n");
+    let expected = "^\\*\\*\\* Starting$\nINFO  by fmt$\nINFO  by log$\n^by hand$\n^--- say: PASS$";
+    let text = project.expect("peerscope test --log --go always -- sh test.sh", 0, expected);
+    assert_eq!([text.matches("by fmt").count(), text.matches("by log").count()], [1, 1], "{text}");
 }

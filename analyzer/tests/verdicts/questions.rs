@@ -211,6 +211,9 @@ fn without_a_run_a_command_takes_the_latest_one() {
     project.expect("peerscope check", 1, "reading the latest run\nticket 6 follows");
     project.expect("peerscope why", 0, "Number: last \\+ 2");
     project.expect("peerscope follow 6", 0, "reading the latest run");
+    let same =
+        "peerscope info >before && peerscope lines 1 shelf.go && peerscope info | cmp - before && echo unchanged";
+    project.expect(same, 0, "unchanged");
     project.expect("echo '2026/01/02 03:04:05 a line of a log' >1 && peerscope log 1", 0, "a line of a log");
 }
 
@@ -223,4 +226,40 @@ fn a_closure_in_a_variable_is_recorded_on_every_node() {
     project.expect("sed -i 's/number > expected+3/isFar(number - expected)/' chain.go", 0, "");
     project.expect("peerscope search -j 1 --seed 1 --for 60min -n 4 -o runs -- $TESTS", 1, "");
     project.expect("peerscope print 1 far.go:4 --peer 2 --last 1", 0, "peer 2 +gap=\\d+$");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_send_on_a_nil_channel_leads_to_where_the_channel_came_from() {
+    let project = Project::new(folder("questions"));
+    let answer = "func answer(waiters map[int]chan int) {\n\twaiter := waiters[1]\n\twaiter <- 4\n}\n";
+    let test = "import \"testing\"\nfunc TestNil(t *testing.T) { answer(map[int]chan int{}) }\n";
+    let source = std::fs::read_to_string(project.path("till.go")).unwrap();
+    let package = source.lines().find(|line| line.starts_with("package ")).unwrap();
+    project.write("nil.go", &format!("{package}\n{answer}"));
+    project.write("nil_test.go", &format!("{package}\n{test}"));
+    let run = "peerscope test --simulate --seed 1 --values always -o run -- $TESTS -run TestNil";
+    project.expect(run, 1, "waits to send on channel `nil`\nnot creates channel");
+    project.expect("peerscope why run nil.go:4", 0, "waiter = nil\nnil.go:3 ");
+}
+
+#[test]
+#[ignore = "needs Go"]
+fn a_lab_test_that_runs_out_of_time_gets_counts_and_not_its_clock() {
+    let project = Project::new(folder("../../../samples/go-lab"));
+    let test = r#"package raft
+        import ("testing"; "time")
+        func TestClock(t *testing.T) {
+            cfg := make_config(t, 3)
+            defer cfg.cleanup()
+            cfg.elect(0)
+            start := time.Now()
+            time.Sleep(2 * time.Second)
+            if time.Since(start) > time.Second {
+                t.Fatal("test took longer than 1 second")
+            }
+        }"#;
+    project.write("raft/clock_test.go", test);
+    let run = "cd raft && peerscope test --simulate --seed 1 -o run -- $TESTS -run TestClock";
+    project.expect(run, 1, "^ +counts for the \n AppendEntries .* accepted\n^values: \nnot time.Since");
 }

@@ -25,8 +25,10 @@ mod labels;
 mod lines;
 mod naming;
 pub mod packed;
+mod pairs;
 mod present;
 mod scopes;
+mod sections;
 mod seen;
 mod source;
 mod stacks;
@@ -64,6 +66,7 @@ pub use self::labels::{Labeled, Labeler, Labels, Primitive};
 pub use self::lines::EventList;
 pub use self::lines::EventLists;
 use self::packed::BLOCK;
+pub use self::pairs::{Pair, Pairs};
 use self::present::Present;
 use self::scopes::Scopes;
 pub use self::seen::Seen;
@@ -93,12 +96,14 @@ pub struct Trace {
     line_count: usize,
     lines: OnceLock<EventLists>,
     has_terms: OnceLock<bool>,
+    next_terms: OnceLock<sections::NextTerms>,
     endings: OnceLock<Endings>,
     tables: Tables,
     labeling: Labeling,
     /// The lifetimes of tasks. Built on first use, because most queries do not need them.
     tasks: OnceLock<Tasks>,
     edges: Edges,
+    pairs: Pairs,
     /// Whether the clock of any file is corrected.
     is_corrected: bool,
     /// The starts that turn out to be restarts, in order; see [`Event::how_started`].
@@ -438,6 +443,11 @@ impl Trace {
     /// Returns whether any event carries a term.
     pub fn has_terms(&self) -> bool {
         *self.has_terms.get_or_init(|| self.base_scopes().iter().any(|scope| scope.term.is_some()))
+    }
+
+    /// Returns the term that a peer entered in the critical section or step in which it logged `line`, if it did.
+    pub fn next_term(&self, line: EventId) -> Option<Term> {
+        self.next_terms.get_or_init(|| sections::next_terms(self)).get(&line).copied()
     }
 
     /// Returns all terms that events carry.

@@ -53,7 +53,7 @@ fn proposer(node: &Node<Message>) {
             _ => return,
         }
     }
-    event!(Current, "paxos.chosen" { "ballot": ballot, "value": value });
+    event!(Current, "paxos.chosen", ballot = ballot, value = value);
 }
 
 fn acceptor(node: &Node<Message>) {
@@ -62,12 +62,12 @@ fn acceptor(node: &Node<Message>) {
         match message {
             Prepare(ballot) if ballot > promised => {
                 promised = ballot;
-                event!(Current, "paxos.promise" { "ballot": ballot });
+                event!(Current, "paxos.promise", ballot = ballot);
                 node.send(from, Promise(accepted));
             }
             Accept(ballot, value) if ballot >= promised => {
                 (promised, accepted) = (ballot, Some((ballot, value)));
-                event!(Current, "paxos.accept" { "ballot": ballot, "value": value });
+                event!(Current, "paxos.accept", ballot = ballot, value = value);
                 node.send(from, Accepted);
             }
             _ => node.send(from, Reject),

@@ -26,7 +26,7 @@ fn coordinator(node: &Node<Message>) {
     for txn in 1..=3 {
         node.broadcast(Prepare(txn));
         let commit = all_vote_yes(node, txn);
-        dprintf!(decide, "txn {txn}: commit={commit}");
+        dprintf!(topic: decide, "txn {txn}: commit={commit}");
         node.broadcast(if commit { Commit(txn) } else { Abort(txn) });
     }
 }
@@ -48,7 +48,7 @@ fn participant(node: &Node<Message>) {
     while let Some((from, message)) = node.receive() {
         match message {
             Prepare(txn @ (1 | 2)) if node.id == 2 => {
-                dprintf!(decide, "txn {txn}: commit={commit}", commit = false);
+                dprintf!(topic: decide, "txn {txn}: commit={commit}", commit = false);
                 node.send(from, No(txn));
             }
             Prepare(txn) => {
@@ -57,7 +57,7 @@ fn participant(node: &Node<Message>) {
                 node.send(from, Yes(txn));
             }
             Commit(txn) | Abort(txn) if prepared == Some(txn) => {
-                dprintf!(decide, "txn {txn}: commit={commit}", commit = matches!(message, Commit(_)));
+                dprintf!(topic: decide, "txn {txn}: commit={commit}", commit = matches!(message, Commit(_)));
             }
             _ => {}
         }

@@ -62,7 +62,7 @@ fn choose(name: &str, options: &Options) -> Result<(&'static Sample, &'static Va
 fn start_recorder(options: &Options, sample: &Sample, variant: &Variant) -> Result<(), String> {
     let path = match &options.output {
         Some(path) => path.clone(),
-        None if std::env::var_os(peerscope::TRACE_VARIABLE).is_some() && peerscope::is_recording() => {
+        None if std::env::var_os("PEERSCOPE_TRACE").is_some() && peerscope::is_recording() => {
             peerscope::meta("sample", sample.name);
             peerscope::meta("variant", variant.name);
             peerscope::meta("seed", options.seed);

@@ -326,7 +326,7 @@ impl Network {
     }
 
     fn run_handler(&self, message: Message, service: &dyn Service, request: Request) {
-        rpc_recv!(Current, message.rpc, message.method.name(), message.caller, "msg_term": message.term);
+        rpc_recv!(Current, message.rpc, message.method.name(), message.caller, msg_term = message.term);
         self.note(&mut self.state.lock().unwrap(), Stage::Delivered, message);
         let reply = match request {
             Request::RequestVote(args) => Reply::RequestVote(service.request_vote(args)),

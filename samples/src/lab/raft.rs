@@ -248,7 +248,7 @@ impl State {
     fn reset_election_timer(&mut self) {
         let wait = self.random.duration(self.config.election.clone());
         self.timer = Instant::now() + wait;
-        event!(self.peer, TimerSet { "timer": self.me, "name": "election", "after": wait.as_nanos() as u64 });
+        event!(self.peer, TimerSet, timer = self.me, name = "election", after = wait.as_nanos() as u64);
     }
 
     fn others(&self) -> impl Iterator<Item = usize> + use<> {

@@ -13,16 +13,33 @@ pub(super) fn request(Message { rpc, method, callee, term, .. }: Message, reques
     let caller = Current.called_from(line);
     match request {
         Request::RequestVote(args) => rpc_send!(
-            caller, rpc, method.name(), callee, "msg_term": term,
-            "last_index": args.last_log_index, "last_term": args.last_log_term,
+            caller,
+            rpc,
+            method.name(),
+            callee,
+            msg_term = term,
+            last_index = args.last_log_index,
+            last_term = args.last_log_term,
         ),
         Request::AppendEntries(args) => rpc_send!(
-            caller, rpc, method.name(), callee, "msg_term": term, "prev_index": args.prev_log_index,
-            "prev_term": args.prev_log_term, "count": args.entries.len(), "leader_commit": args.leader_commit,
+            caller,
+            rpc,
+            method.name(),
+            callee,
+            msg_term = term,
+            prev_index = args.prev_log_index,
+            prev_term = args.prev_log_term,
+            count = args.entries.len(),
+            leader_commit = args.leader_commit,
         ),
         Request::InstallSnapshot(args) => rpc_send!(
-            caller, rpc, method.name(), callee, "msg_term": term,
-            "last_index": args.snapshot.last_index, "last_term": args.snapshot.last_term,
+            caller,
+            rpc,
+            method.name(),
+            callee,
+            msg_term = term,
+            last_index = args.snapshot.last_index,
+            last_term = args.snapshot.last_term,
         ),
     }
 }
@@ -31,12 +48,12 @@ pub(super) fn request(Message { rpc, method, callee, term, .. }: Message, reques
 pub(super) fn reply(message: Message, reply: &Reply) {
     match reply {
         Reply::RequestVote(reply) => {
-            rpc_reply!(Current, message.rpc, "msg_term": reply.term, "granted": reply.granted);
+            rpc_reply!(Current, message.rpc, msg_term = reply.term, granted = reply.granted);
         }
         Reply::AppendEntries(reply) => {
-            rpc_reply!(Current, message.rpc, "msg_term": reply.term, "success": reply.success);
+            rpc_reply!(Current, message.rpc, msg_term = reply.term, success = reply.success);
         }
-        Reply::InstallSnapshot(reply) => rpc_reply!(Current, message.rpc, "msg_term": reply.term),
+        Reply::InstallSnapshot(reply) => rpc_reply!(Current, message.rpc, msg_term = reply.term),
     }
 }
 
@@ -45,12 +62,12 @@ pub(super) fn outcome(message: Message, outcome: &Result<Reply, Loss>, line: Lin
     let caller = Current.called_from(line);
     match outcome {
         Ok(Reply::RequestVote(reply)) => {
-            rpc_return!(caller, message.rpc, "ok", "msg_term": reply.term, "granted": reply.granted);
+            rpc_return!(caller, message.rpc, "ok", msg_term = reply.term, granted = reply.granted);
         }
         Ok(Reply::AppendEntries(reply)) => {
-            rpc_return!(caller, message.rpc, "ok", "msg_term": reply.term, "success": reply.success);
+            rpc_return!(caller, message.rpc, "ok", msg_term = reply.term, success = reply.success);
         }
-        Ok(Reply::InstallSnapshot(reply)) => rpc_return!(caller, message.rpc, "ok", "msg_term": reply.term),
+        Ok(Reply::InstallSnapshot(reply)) => rpc_return!(caller, message.rpc, "ok", msg_term = reply.term),
         Err(Loss::TimedOut) => rpc_return!(caller, message.rpc, "timeout"),
         Err(_) => rpc_return!(caller, message.rpc, "dropped"),
     }

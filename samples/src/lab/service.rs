@@ -104,7 +104,7 @@ impl Client {
             }
             std::thread::sleep(PAUSE);
         }
-        event!(Current, OpReturn { "client": self.id, "outcome": "unknown" });
+        event!(Current, OpReturn, client = self.id, outcome = "unknown");
         Err(format!("client {} got no response to {command:?}", self.id))
     }
 
@@ -113,11 +113,11 @@ impl Client {
         self.requests += 1;
         let client = self.id;
         if let Some((key, more)) = command.split_once("+=") {
-            event!(Current, OpCall { "client": client, "model": "kv", "op": "append", "key": key, "args": more });
+            event!(Current, OpCall, client = client, model = "kv", op = "append", key = key, args = more);
         } else if let Some((key, value)) = command.split_once('=') {
-            event!(Current, OpCall { "client": client, "model": "kv", "op": "put", "key": key, "args": value });
+            event!(Current, OpCall, client = client, model = "kv", op = "put", key = key, args = value);
         } else {
-            event!(Current, OpCall { "client": client, "model": "kv", "op": "get", "key": command });
+            event!(Current, OpCall, client = client, model = "kv", op = "get", key = command);
         }
         Request { client, number: self.requests, command: command.to_owned() }
     }
@@ -125,7 +125,7 @@ impl Client {
     /// Records the end of an operation, with its response.
     pub fn end(&self, request: &Request, server: usize, answer: &str) {
         let result = (!request.command.contains('=')).then_some(answer);
-        event!(Current, OpReturn { "client": self.id, "outcome": "ok", "result": result, "server": server });
+        event!(Current, OpReturn, client = self.id, outcome = "ok", result = result, server = server);
     }
 }
 

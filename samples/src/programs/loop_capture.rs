@@ -58,9 +58,9 @@ fn voter(id: u64) -> (mpsc::Sender<Request>, thread::JoinHandle<()>) {
         term!(peer, 1);
         role!(peer, "follower");
         for (request, answer) in requests {
-            let handling = rpc::handle(&peer, request, 0, "RequestVote");
+            peerscope::rpc_recv!(peer, request, "RequestVote", 0);
             vote!(peer, 0);
-            handling.reply_with(|peer, id| peerscope::rpc_reply!(peer, id, "granted": true));
+            peerscope::rpc_reply!(peer, request, granted = true);
             answer.send(()).expect("the candidate waits");
         }
     });

@@ -27,7 +27,7 @@ pub fn run(deaf: bool) -> Result<(), String> {
         let killed = Arc::clone(&killed);
         thread::Builder::new().name("periodic".into()).spawn(move || {
             loop {
-                dprintf!(Current, "tick");
+                dprintf!("tick");
                 if sender.send(()).is_err() {
                     return;
                 }

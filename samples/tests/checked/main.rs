@@ -7,6 +7,8 @@ mod scenarios;
 mod stage;
 mod suites;
 
+use peerscope_format::header::StopReason;
+use scenarios::Fate;
 use stage::{Stage, marked};
 
 #[test]
@@ -113,17 +115,20 @@ fn an_explicitly_requested_trace_is_kept() {
 }
 
 #[test]
-fn the_guard_aborts_only_hung_tests_and_records_why() {
-    scenarios::for_each(|name, hangs| {
+fn the_guard_aborts_only_hung_tests_early_and_records_why() {
+    scenarios::for_each(|name, fate| {
         let ended = Stage::new().env(suites::SCENARIO, name.as_ref()).run("scenario");
-        if !hangs {
-            return assert!(ended.has_passed(), "{ended}");
-        }
-        assert!(ended.was_aborted() && ended.text.contains("is blocked forever"), "{ended}");
+        let (reason, words) = match fate {
+            Fate::Hangs => (StopReason::Hang, "is blocked forever"),
+            Fate::Overdue => (StopReason::TimeLimit, "warning [overdue-wait/1]"),
+            Fate::Slow | Fate::Ends => return assert!(ended.has_passed(), "{ended}"),
+        };
+        assert!(ended.was_aborted() && ended.text.contains(words), "{ended}");
         let stopped = ended.read(&ended.files[0]).sources()[0].header.stopped();
-        assert_eq!(stopped.map(|stopped| stopped.why.name()), Some("hang"));
+        assert_eq!(stopped.map(|stopped| stopped.why), Some(reason));
         let errors = ended.errors_in(&ended.files[0]);
-        assert!(errors.iter().any(|error| !error.starts_with("test-failed")), "{ended}");
+        let has_proof = errors.iter().any(|error| !error.starts_with("test-failed"));
+        assert_eq!(has_proof, fate == Fate::Hangs, "{ended}");
     });
 }
 

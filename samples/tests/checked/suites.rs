@@ -22,8 +22,8 @@ pub(crate) const SCENARIO: &str = "PEERSCOPE_TEST_SCENARIO";
 #[test]
 fn scenario() {
     if let Ok(name) = std::env::var(SCENARIO) {
-        let _checked =
-            peerscope_analyzer::testing::Checks::new().time_limit(std::time::Duration::from_secs(60)).begin();
+        let limit = std::time::Duration::from_secs(crate::scenarios::time_limit(&name));
+        let _checked = peerscope_analyzer::testing::Checks::new().time_limit(limit).begin();
         crate::scenarios::play(&name);
     }
 }
@@ -96,11 +96,11 @@ mod fails {
             let _checked = checked();
             let [_candidate, voter] = [0, 1_u64].map(|id| Peer::builder(id).members(0..2_u64).start());
             term!(voter, 0);
-            rpc_recv!(voter, 7, "RequestVote", 0, "msg_term": 1);
+            rpc_recv!(voter, 7, "RequestVote", 0, msg_term = 1);
             term!(voter, 1);
             persist!(voter, 1, None::<u64>, 0);
             vote!(voter, 0);
-            rpc_reply!(voter, 7, "to": 0, "msg_term": 1, "granted": true);
+            rpc_reply!(voter, 7, to = 0, msg_term = 1, granted = true);
         }
     }
 

@@ -13,7 +13,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use peerscope_detect::finding::Severity;
+use peerscope_detect::finding::{OVERDUE_WAIT, Severity};
 use peerscope_report::report::stuck::StuckReport;
 use peerscope_report::report::{self, FindingNote, Options, Report};
 use peerscope_samples::asleep::all_asleep;
@@ -126,19 +126,21 @@ fn record_hang(name: &str) -> (Trace, Vec<Problem>) {
     read(&path).expect("a readable trace")
 }
 
-/// The detectors of the root errors of a program that hangs.
+/// Whether `finding` is an error or a warning that explains a hang, and no other finding has caused it.
+fn is_root(finding: &&FindingNote) -> bool {
+    let explains_hang = [OVERDUE_WAIT, "notify-one-strands-waiters"].contains(&finding.detector);
+    (finding.severity == Severity::Error || explains_hang) && finding.caused_by.is_empty()
+}
+
+/// The detectors of the root findings of a program that hangs.
 fn roots_after_kill(name: &str) -> Vec<&'static str> {
     let (trace, problems) = record_hang(name);
     let findings = report::check(&trace, &problems, &Options::default()).findings;
-    findings
-        .iter()
-        .filter(|it| it.severity == Severity::Error && it.caused_by.is_empty())
-        .map(|it| it.detector)
-        .collect()
+    findings.iter().filter(is_root).map(|it| it.detector).collect()
 }
 
 #[test]
-fn hangs_on_the_multi_thread_runtime_are_errors_with_one_root_cause() {
+fn hangs_on_the_multi_thread_runtime_have_one_root_cause() {
     std::thread::scope(|scope| {
         for (name, _, root) in workers::PROGRAMS {
             scope.spawn(move || assert_eq!(roots_after_kill(name), [*root], "{name}"));
@@ -156,13 +158,16 @@ fn check_names_each_kind_of_hang_and_stuck_agrees() {
     let verify = |twin: &twins::Twin| {
         let (name, (trace, problems)) = (twin.name, record_hang(twin.name));
         let findings = report::check(&trace, &problems, &Options::default()).findings;
-        let roots = findings.iter().filter(|it| it.severity == Severity::Error && it.caused_by.is_empty());
+        let roots = findings.iter().filter(is_root);
         let [root] = roots.collect::<Vec<_>>()[..] else { panic!("{name}: {findings:#?}") };
         assert!(root.detector == twin.detector && root.title.contains(twin.title), "{name}: {root:#?}");
 
         let mut json = Vec::new();
         StuckReport::new(&trace, &problems, None).write_json(&mut json).expect("memory is writable");
         let stuck: serde_json::Value = serde_json::from_slice(&json).expect("valid JSON");
+        if twin.detector == OVERDUE_WAIT {
+            return assert!(stuck["overdue"].to_string().contains(twin.stuck), "{name}: {stuck:#}");
+        }
         let mut waiting = stuck["waiting"].as_array().expect("a list of tasks").iter();
         let agrees = |task: &serde_json::Value| task["outlook"] == "hung" && task.to_string().contains(twin.stuck);
         assert!(waiting.any(agrees), "{name}: {stuck:#}");

@@ -7,6 +7,7 @@ use std::time::Duration;
 use peerscope::futures::executor::block_on;
 use peerscope::futures::{StreamExt, stream};
 use peerscope::{sync as blocking, tokio};
+use peerscope_detect::finding::OVERDUE_WAIT;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::{Mutex, Notify, Semaphore, mpsc, oneshot, watch};
 use tokio::task::{block_in_place, spawn_blocking, yield_now};
@@ -16,10 +17,10 @@ use tokio::time::sleep;
 pub(crate) struct Twin {
     pub(crate) name: &'static str,
     run: fn(bool),
-    /// The detector of the only root error, and a part of its title.
+    /// The detector of the only root finding, and a part of its title.
     pub(crate) detector: &'static str,
     pub(crate) title: &'static str,
-    /// A part of what `stuck` reports for a hung task.
+    /// A part of what `stuck` reports for a hung task, or for an overdue wait.
     pub(crate) stuck: &'static str,
 }
 
@@ -34,21 +35,26 @@ const WATCH: [&str; 3] = ["self-deadlock", "watch<u32>", "lock `watch<u32>`"];
 const CANCELLED: [&str; 3] = ["channel-without-partner", "was cancelled", "was cancelled"];
 const WRONG_WAITER: [&str; 3] = ["notify-one-strands-waiters", "waited again", "waited again"];
 
+/// A hang on a channel or a semaphore has no proof while a timer runs. The warning and `stuck` both have `words`.
+const fn overdue(words: &str) -> [&str; 3] {
+    [OVERDUE_WAIT, words, words]
+}
+
 pub(crate) const TWINS: &[Twin] = &[
     twin("workers-block-on", |fixed| run(workers_block_on(fixed)), WORKERS),
-    twin("workers-block-on-ticker", |fixed| beside_ticker(workers_block_on(fixed)), WORKERS),
+    twin("workers-block-on-ticker", |fixed| beside_ticker(workers_block_on(fixed)), overdue("to send on channel")),
     twin("workers-receive", |fixed| run(workers_receive(fixed)), WORKERS),
     twin("pool-join", |fixed| run(pool_join(fixed)), POOL),
     twin("pool-join-ticker", |fixed| beside_ticker(pool_join(fixed)), POOL),
     twin("pool-channel", |fixed| run(pool_channel(fixed)), POOL),
     twin("buffered-timer", |fixed| beside_ticker(buffered_timer(fixed)), UNPOLLED),
-    twin("buffered-reply", |fixed| beside_ticker(buffered_reply(fixed)), UNPOLLED),
+    twin("buffered-reply", |fixed| beside_ticker(buffered_reply(fixed)), overdue("no longer polls")),
     twin("buffered-queue", |fixed| run(buffered_queue(fixed)), UNPOLLED),
     twin("watch-twice", |fixed| run(watch_twice(fixed)), WATCH),
     twin("watch-send", |fixed| run(watch_send(fixed)), WATCH),
     twin("select-event", |fixed| run(select_event(fixed)), CANCELLED),
-    twin("select-tick", |fixed| run(select_tick(fixed, false)), CANCELLED),
-    twin("select-tick-queued", |fixed| run(select_tick(fixed, true)), CANCELLED),
+    twin("select-tick", |fixed| run(select_tick(fixed, false)), overdue("was cancelled")),
+    twin("select-tick-queued", |fixed| run(select_tick(fixed, true)), overdue("was cancelled")),
     twin("notify-one", |fixed| run(notify_one(fixed)), WRONG_WAITER),
     twin("condvar-one", condvar_one, WRONG_WAITER),
 ];

@@ -4,18 +4,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use peerscope::tokio;
+use peerscope_detect::finding::OVERDUE_WAIT;
 use tokio::sync::{Barrier, Mutex, Notify, Semaphore, mpsc};
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::sleep;
 
-/// A program with its name, and the detector that must report the root cause.
+/// A program with its name, and the detector that must report the root cause. A ticker leaves these hangs without a
+/// proof.
 pub(crate) type Hang = (&'static str, fn(), &'static str);
 
 pub(crate) const PROGRAMS: &[Hang] = &[
-    ("a queued future is abandoned", || run(true, abandoned_in_queue()), "future-not-polled"),
-    ("a future with a permit is abandoned", || run(true, abandoned_with_permit()), "future-not-polled"),
-    ("full mailboxes", || run(true, full_mailboxes()), "deadlock-cycle"),
-    ("two permits each", || run(true, two_permits_each()), "pool-exhausted"),
+    ("a queued future is abandoned", || run(true, abandoned_in_queue()), OVERDUE_WAIT),
+    ("a future with a permit is abandoned", || run(true, abandoned_with_permit()), OVERDUE_WAIT),
+    ("full mailboxes", || run(true, full_mailboxes()), OVERDUE_WAIT),
+    ("two permits each", || run(true, two_permits_each()), OVERDUE_WAIT),
+    ("a queued future is abandoned, no ticker", || run(false, abandoned_in_queue()), "future-not-polled"),
+    ("full mailboxes, no ticker", || run(false, full_mailboxes()), "deadlock-cycle"),
+    ("two permits each, no ticker", || run(false, two_permits_each()), "pool-exhausted"),
     ("an early notification", || run(false, early_notification()), "lost-wakeup"),
     ("an untracked lock", || run(false, untracked_lock()), "blocking-poll"),
 ];

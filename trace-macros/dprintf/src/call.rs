@@ -1,38 +1,32 @@
-//! Parses the arguments of a `dprintf!` call into its level, peer, topic, template and values.
+//! Parses the arguments of a `dprintf!` call into its level, peer, topic, template and values. Only the call's own tokens
+//! decide what it means.
 
 use proc_macro::{Ident, Span, TokenTree};
 
 use crate::template::unquote;
 use crate::tokens::{Failure, Tokens, format_args, is_punct, plain, punct, split, unwrapped};
-use crate::variables::{Meaning, meaning_of};
 
 const LEVELS: [&str; 5] = ["error", "warn", "info", "debug", "trace"];
 
-/// These words are topics even if they name a variable.
+/// The topics that need no `topic:`, even if a variable has their name.
 const STANDARD_TOPICS: [&str; 16] = [
     "apply", "commit", "config", "error", "fault", "lock", "log", "msg", "persist", "role", "rpc", "snapshot", "task",
     "term", "timer", "vote",
 ];
 
+/// The peers that need no `&`.
+const STANDARD_PEERS: [&str; 2] = ["self", "peer"];
+
 /// A parsed call.
 pub(crate) struct Call {
     pub(crate) level: String,
-    pub(crate) peer: Peer,
+    /// It is empty for the thread's current peer.
+    pub(crate) peer: Tokens,
     pub(crate) topic: String,
     pub(crate) template: String,
     /// That of the template, in whose scope its placeholders find variables.
     pub(crate) span: Span,
     pub(crate) arguments: Vec<Argument>,
-}
-
-/// The peer of a call.
-pub(crate) enum Peer {
-    Current,
-    Given(Tokens),
-    /// The variable with the name of the topic. Its type decides which of the two is meant.
-    IfItIsOne(Ident),
-    /// The current one, with a warning that the topic also names this variable.
-    CurrentInDoubt(Ident),
 }
 
 /// A value of a call.
@@ -48,69 +42,87 @@ pub(crate) struct Argument {
 
 impl Call {
     pub(crate) fn parse(tokens: Tokens) -> Result<Call, Failure> {
-        let usage = "expected `dprintf!([level: LEVEL,] [peer,] [topic,] \"template\" [, values])`";
-        let usage = || Failure(Span::call_site(), usage.into());
         let parts = split(tokens);
-        let at = parts.iter().position(|part| is_template(part)).ok_or_else(usage)?;
+        let no_template = "a line needs a string literal as its template; for a variable, write `dprintf!(\"{text}\")`";
+        let at = parts.iter().position(|part| is_template(part));
+        let at = at.ok_or_else(|| Failure(Span::call_site(), no_template.into()))?;
         let span = unwrapped(&parts[at])[0].span();
         let mut call = Call {
             level: "debug".into(),
-            peer: Peer::Current,
+            peer: Tokens::new(),
             topic: "log".into(),
             template: String::new(),
             span,
             arguments: Vec::new(),
         };
-        call.take_template(&parts[at], &parts[at + 1..]);
+        call.take_template(&parts[at], &parts[at + 1..])?;
 
         let mut names_topic = false;
         let mut head = Vec::new();
         for part in &parts[..at] {
-            let argument = Argument::parse(part);
             if let Some(level) = option(part, "level") {
                 call.level = level_of(level)?;
             } else if let Some(topic) = option(part, "topic") {
                 call.topic = topic_of(topic)?;
                 names_topic = true;
-            } else if argument.name.is_some() {
-                call.arguments.push(Argument { is_leading: true, ..argument });
+            } else if let field @ Argument { name: Some(_), .. } = Argument::parse(part)? {
+                call.arguments.push(Argument { is_leading: true, ..field });
             } else {
                 head.push(&part[..]);
             }
         }
-        match head[..] {
-            [] => {}
-            [[TokenTree::Ident(word)]] if !names_topic && word.to_string() != "peer" => {
-                call.topic = word.to_string();
-                let is_standard = STANDARD_TOPICS.contains(&&call.topic[..]);
-                call.peer = match if is_standard { Meaning::Topic } else { meaning_of(word) } {
-                    Meaning::Topic => Peer::Current,
-                    Meaning::Peer => Peer::IfItIsOne(word.clone()),
-                    Meaning::Unknown => Peer::CurrentInDoubt(word.clone()),
-                };
-            }
-            [peer] => call.peer = Peer::Given(peer.to_vec()),
-            [peer, topic] if !names_topic => {
-                call.peer = Peer::Given(peer.to_vec());
-                call.topic = topic_of(topic)?;
-            }
-            _ => return Err(usage()),
-        }
+        call.take_head(&head, names_topic)?;
         Ok(call)
     }
 
-    fn take_template(&mut self, template: &[TokenTree], values: &[Tokens]) {
+    /// Takes the peer and the topic from the unnamed parts before the template.
+    fn take_head(&mut self, head: &[&[TokenTree]], names_topic: bool) -> Result<(), Failure> {
+        match *head {
+            [] => {}
+            [[TokenTree::Ident(word)]] if !names_topic => self.take_lone_word(word)?,
+            [peer] => self.peer = without_reference(peer),
+            [peer, topic] if !names_topic => {
+                self.peer = without_reference(peer);
+                self.topic = topic_of(topic)?;
+            }
+            [.., last] => {
+                let message = "only a peer and a topic may come before the template; write a field as `name = value`";
+                return Err(Failure(last[0].span(), message.into()));
+            }
+        }
+        Ok(())
+    }
+
+    /// A macro cannot tell whether a word names a variable. If it guessed the peer, a topic would get rustc's "cannot
+    /// find value", with no remedy. If it guessed the topic, a line would silently lose its peer.
+    fn take_lone_word(&mut self, word: &Ident) -> Result<(), Failure> {
+        let name = word.to_string();
+        if STANDARD_TOPICS.contains(&&name[..]) {
+            self.topic = name;
+        } else if STANDARD_PEERS.contains(&&name[..]) {
+            self.peer = vec![TokenTree::Ident(word.clone())];
+        } else if LEVELS.contains(&&name[..]) {
+            return Err(Failure(word.span(), format!("write `level: {name}` for a level, or `topic: {name}`")));
+        } else {
+            return Err(Failure(word.span(), format!("write `&{name}` if this is the peer, or else `topic: {name}`")));
+        }
+        Ok(())
+    }
+
+    fn take_template(&mut self, template: &[TokenTree], values: &[Tokens]) -> Result<(), Failure> {
         if let Some((text, span)) = text_of(template) {
             self.template = text;
             self.span = span;
-            self.arguments.extend(values.iter().map(|value| Argument::parse(value)));
-            return;
+            self.arguments = values.iter().map(|value| Argument::parse(value)).collect::<Result<_, _>>()?;
+            return Ok(());
         }
         // Only the compiler can expand this template, so the whole message becomes one value.
         let mut of_message = template.to_vec();
         for value in values {
-            let argument = Argument::parse(value);
-            if argument.format.is_some() {
+            let argument = Argument::parse(value)?;
+            // `format_args!` accepts neither `%value` nor `a.b = value`.
+            let has_dotted_name = argument.name.as_ref().is_some_and(|name| name.contains('.'));
+            if argument.format.is_some() || has_dotted_name {
                 self.arguments.push(argument);
             } else {
                 of_message.push(punct(',', self.span));
@@ -120,6 +132,7 @@ impl Call {
         self.template = "{}".into();
         let expression = format_args(of_message);
         self.arguments.insert(0, Argument { name: None, format: None, expression, is_leading: false });
+        Ok(())
     }
 }
 
@@ -128,14 +141,17 @@ impl Argument {
         self.name.as_deref() == Some(name)
     }
 
-    /// Parses `value`, `name = value`, `%value` or `name = %value`, or the same with `?`.
-    fn parse(part: &[TokenTree]) -> Argument {
-        let (mut name, value) = match part {
-            // The `==` in `a == b` arrives as two tokens.
-            [TokenTree::Ident(name), equals, first, ..] if is_punct(equals, '=') && !is_punct(first, '=') => {
-                (Some(plain(&name.to_string()).to_owned()), &part[2..])
-            }
-            _ => (None, part),
+    /// Parses `value`, `name = value`, `%value` or `name = %value`, or the same with `?`. A name may have dots.
+    fn parse(part: &[TokenTree]) -> Result<Argument, Failure> {
+        if let [key, colon, first, ..] = part
+            && is_punct(colon, ':')
+            && !is_punct(first, ':')
+        {
+            return Err(Failure(key.span(), remedy_for_colon(key.to_string().trim_matches('"'))));
+        }
+        let (mut name, value) = match split_name(part) {
+            Some((name, value)) => (Some(name), value),
+            None => (None, part),
         };
         let (format, expression) = match value {
             [sigil, expression @ ..] if is_punct(sigil, '%') => (Some("{}"), expression),
@@ -143,9 +159,38 @@ impl Argument {
             _ => (None, value),
         };
         if format.is_some() && name.is_none() {
-            name = Some(expression.iter().map(|token| plain(&token.to_string()).to_owned()).collect());
+            name = Some(name_of(expression));
         }
-        Argument { name, format, expression: expression.to_vec(), is_leading: false }
+        Ok(Argument { name, format, expression: expression.to_vec(), is_leading: false })
+    }
+}
+
+fn remedy_for_colon(key: &str) -> String {
+    match key {
+        "level" | "topic" => format!("`{key}:` must come before the template"),
+        _ => format!("write a field as `{key} = value`; only `level:` and `topic:` have a colon"),
+    }
+}
+
+/// Splits `name = value` or `req.id = value` at the equals sign.
+fn split_name(part: &[TokenTree]) -> Option<(String, &[TokenTree])> {
+    let (name, rest) = part.split_at(part.iter().position(|token| is_punct(token, '='))?);
+    let value = &rest[1..];
+    // The `==` in `a == b` arrives as two tokens.
+    let is_comparison = is_punct(value.first()?, '=');
+    let is_name = name.split(|token| is_punct(token, '.')).all(|word| matches!(word, [TokenTree::Ident(_)]));
+    (is_name && !is_comparison).then(|| (name_of(name), value))
+}
+
+fn name_of(tokens: &[TokenTree]) -> String {
+    tokens.iter().map(|token| plain(&token.to_string()).to_owned()).collect()
+}
+
+/// The `&` of `&node` only marks the word as the peer. The expansion borrows it anyway.
+fn without_reference(peer: &[TokenTree]) -> Tokens {
+    match peer {
+        [ampersand, word @ TokenTree::Ident(_)] if is_punct(ampersand, '&') => vec![word.clone()],
+        _ => peer.to_vec(),
     }
 }
 
@@ -171,7 +216,10 @@ fn level_of(value: &[TokenTree]) -> Result<String, Failure> {
 fn topic_of(value: &[TokenTree]) -> Result<String, Failure> {
     match &unwrapped(value)[..] {
         [TokenTree::Ident(topic)] => Ok(topic.to_string()),
-        _ => Err(Failure(value[0].span(), "the topic must be one identifier: dprintf!(peer, vote, \"...\")".into())),
+        _ => Err(Failure(
+            value[0].span(),
+            "a topic is one word without quotes, after the peer, as in `dprintf!(peer, vote, \"...\")`".into(),
+        )),
     }
 }
 

@@ -2,6 +2,8 @@
 //!
 //! The trace stores the template once and the values separately, by name, so that a log line is formatted only when it
 //! is read. Every placeholder in that template therefore gets a name.
+//!
+//! The message that is shown while the program runs is made of the same values, so each is formatted only once.
 
 use proc_macro::{Ident, Span, TokenTree};
 
@@ -25,15 +27,23 @@ pub(crate) struct Line {
     span: Span,
 }
 
-/// A recorded value.
+/// A value, in one format.
 struct Value {
     name: String,
     /// How it is formatted if it is no number, boolean or string.
     format: String,
     /// A reference to it.
     expression: Tokens,
-    /// Whether it is shown after the message.
-    is_field: bool,
+}
+
+/// The values of a template, and the template in terms of those.
+#[derive(Default)]
+struct Placeholders {
+    /// It refers to the values by name, for the trace.
+    template: String,
+    /// It refers to them by position, for `format_args!`.
+    numbered: String,
+    values: Vec<Value>,
 }
 
 impl Line {
@@ -43,77 +53,93 @@ impl Line {
 
     /// Returns the arguments of `peerscope::__line!`, from the template on.
     pub(crate) fn expand(mut self, pieces: &[Piece]) -> Result<Tokens, Failure> {
-        let message = self.format_arguments(pieces)?;
-        let (mut template, mut values) = self.placeholders(pieces)?;
-        let fields = self.fields()?;
-        if values.len() + fields.len() > MAX_VALUES {
-            template = "{0}".into();
-            values.retain(|value| value.is_field);
-            values.insert(0, Line::formatted("0".into(), message.clone()));
-        }
-        values.extend(fields);
-
+        let Placeholders { mut template, numbered, mut values } = self.placeholders(pieces)?;
         let span = self.span;
-        let head = |(place, value): (usize, &Value)| {
-            vec![variable("value", place), literal_at(&value.name, span), literal_at(&value.format, span)]
+        let shown = values.len();
+        values.extend(self.fields()?);
+        let place_of_term = values.iter().position(|value| value.name == TERM);
+
+        let mut message = vec![literal_at(&numbered, span)];
+        message.extend((0..shown).flat_map(|place| next_argument(variable("value", place))));
+
+        let record = |name: &str, expression: Tokens| group(vec![literal_at(name, span), group(expression)]);
+        let record_value = |place: usize| record(&values[place].name, vec![variable("value", place)]);
+        let mut recorded: Tokens = (0..values.len()).map(record_value).collect();
+        if recorded.len() > MAX_VALUES {
+            // The whole message becomes one value.
+            template = "{0}".into();
+            let kept = (0..values.len()).filter(|place| *place >= shown || Some(*place) == place_of_term);
+            recorded = vec![record("0", reference_to_format_args(message.clone()))];
+            recorded.extend(kept.map(record_value));
+        }
+        if recorded.len() > MAX_VALUES {
+            let message =
+                format!("too many fields: a line has room for {}; move some into the template", MAX_VALUES - 1);
+            return Err(Failure(span, message));
+        }
+
+        let source =
+            |(place, it): (usize, &Argument)| group(vec![variable("source", place), group(it.expression.clone())]);
+        let value = |(place, it): (usize, &Value)| {
+            group(vec![variable("value", place), literal_at(&it.format, span), group(it.expression.clone())])
         };
-        let sources = self.sources.iter().enumerate();
-        let sources = sources.map(|(place, it)| group(vec![variable("source", place), group(it.expression.clone())]));
-        let recorded = values.iter().enumerate();
-        let recorded = recorded.map(|it| group([head(it), vec![group(it.1.expression.clone())]].concat()));
-        let fields = values.iter().enumerate().filter(|(_, value)| value.is_field).map(|it| group(head(it)));
-        let has_term = values.iter().any(|value| value.name == TERM);
-        let term_of_peer = if has_term { Tokens::new() } else { vec![word(TERM)] };
+        let field = |place: usize| group(vec![variable("value", place), literal_at(&values[place].name, span)]);
+        let term_in_message = place_of_term.filter(|place| *place < shown).map(|place| variable("value", place));
+        let has_term_field = place_of_term.is_some_and(|place| place >= shown);
+        let added_field = if has_term_field { Tokens::new() } else { vec![word(TERM)] };
         Ok([
             vec![literal_at(&template, span)],
-            vec![word("sources"), list(sources.collect())],
-            vec![word("values"), list(recorded.collect())],
-            vec![word("message"), group(message)],
-            vec![word("fields"), list(term_of_peer), list(fields.collect())],
+            vec![word("sources"), list(self.sources.iter().enumerate().map(source).collect())],
+            vec![word("values"), list(values.iter().enumerate().map(value).collect())],
+            vec![word("recorded"), list(recorded)],
+            vec![word("message"), group(message), list(term_in_message.into_iter().collect())],
+            vec![word("fields"), list(added_field), list((shown..values.len()).map(field).collect())],
         ]
         .concat())
     }
 
-    /// Returns the template to record, and its values. A source has one value for each of its formats.
-    fn placeholders(&mut self, pieces: &[Piece]) -> Result<(String, Vec<Value>), Failure> {
-        let mut template = String::new();
+    /// Gives each placeholder its value. A source has one value for each of its formats.
+    fn placeholders(&mut self, pieces: &[Piece]) -> Result<Placeholders, Failure> {
+        let mut found = Placeholders::default();
         let mut places: Vec<&Place> = Vec::new();
-        let mut values: Vec<Value> = Vec::new();
         for piece in pieces {
             let place = match piece {
                 Piece::Text(text) => {
-                    template.push_str(text);
+                    found.template.push_str(text);
+                    found.numbered.push_str(text);
                     continue;
                 }
                 Piece::Place(place) => place,
             };
-            let known = places.iter().position(|other| *other == place);
-            if known.is_none() {
-                // A field before the template keeps its name.
-                let fields = self.sources.iter().filter(|source| source.is_leading && source.is_called(&place.source));
-                let earlier = places.iter().filter(|other| other.source == place.source);
-                let name = match fields.count() + earlier.count() {
-                    0 => place.source.clone(),
-                    count => format!("{}__{count}", place.source),
-                };
-                let mut value = match place.recorded_format() {
-                    Some(format) => {
-                        let expression = vec![variable("source", self.position_of(&place.source)?)];
-                        Value { name, format, expression, is_field: false }
-                    }
-                    None => {
-                        let arguments = self.format_arguments(std::slice::from_ref(piece))?;
-                        Line::formatted(name, arguments)
-                    }
-                };
-                value.is_field = value.name == TERM;
+            let number = places.iter().position(|other| *other == place).unwrap_or(places.len());
+            if number == places.len() {
+                found.values.push(self.value_of(place, &places)?);
                 places.push(place);
-                values.push(value);
             }
-            let value = &values[known.unwrap_or(values.len() - 1)];
-            template.extend(["{", &value.name, &value.format[1..]]);
+            let value = &found.values[number];
+            found.template.extend(["{", &value.name, &value.format[1..]]);
+            found.numbered.extend(["{", &number.to_string(), &value.format[1..]]);
         }
-        Ok((template, values))
+        Ok(found)
+    }
+
+    /// Returns the value of a placeholder that differs from all `earlier` ones.
+    fn value_of(&mut self, place: &Place, earlier: &[&Place]) -> Result<Value, Failure> {
+        // A field before the template keeps its name.
+        let fields = self.sources.iter().filter(|source| source.is_leading && source.is_called(&place.source));
+        let earlier = earlier.iter().filter(|other| other.source == place.source);
+        let name = match fields.count() + earlier.count() {
+            0 => place.source.clone(),
+            count => format!("{}__{count}", place.source),
+        };
+        Ok(match place.recorded_format() {
+            Some(format) => {
+                Value { name, format, expression: vec![variable("source", self.position_of(&place.source)?)] }
+            }
+            None => {
+                Value { name, format: "{}".into(), expression: reference_to_format_args(self.format_arguments(place)?) }
+            }
+        })
     }
 
     /// Returns the values that the template does not mention. They are recorded as extra fields.
@@ -125,25 +151,19 @@ impl Line {
                 (None, [TokenTree::Ident(variable)]) => plain(&variable.to_string()).to_owned(),
                 (None, _) => {
                     let message =
-                        format!("argument {place} is not used in the template; name it to record it as a field");
-                    return Err(Failure(self.span, message));
+                        "this value has no placeholder; add `{}` to the template, or write `name = value` for a field";
+                    return Err(Failure(source.expression[0].span(), message.into()));
                 }
             };
             let format = source.format.unwrap_or("{:?}").to_owned();
-            Ok(Value { name, format, expression: vec![variable("source", place)], is_field: true })
+            Ok(Value { name, format, expression: vec![variable("source", place)] })
         };
         unused.map(field).collect()
     }
 
-    /// A value that is formatted while the program runs, with these `arguments` of `format_args!`.
-    fn formatted(name: String, arguments: Tokens) -> Value {
-        let expression = [vec![punct('&', Span::call_site())], format_args(arguments)].concat();
-        Value { name, format: "{}".into(), expression, is_field: false }
-    }
-
-    /// Returns the arguments with which `format_args!` formats `pieces`. It gets positions in place of names, because it
+    /// Returns the arguments with which `format_args!` formats `place`. It gets positions in place of names, because it
     /// does not accept every name.
-    fn format_arguments(&mut self, pieces: &[Piece]) -> Result<Tokens, Failure> {
+    fn format_arguments(&mut self, place: &Place) -> Result<Tokens, Failure> {
         let mut names: Vec<String> = Vec::new();
         let mut number = |name: &str| {
             names.iter().position(|other| other == name).unwrap_or_else(|| {
@@ -151,14 +171,9 @@ impl Line {
                 names.len() - 1
             })
         };
-        let text_of = |piece: &Piece| match piece {
-            Piece::Text(text) => text.clone(),
-            Piece::Place(place) => place.numbered(&mut number),
-        };
-        let mut arguments = vec![literal_at(&pieces.iter().map(text_of).collect::<String>(), self.span)];
+        let mut arguments = vec![literal_at(&place.numbered(&mut number), self.span)];
         for name in names {
-            let source = variable("source", self.position_of(&name)?);
-            arguments.extend([punct(',', Span::call_site()), punct('*', Span::call_site()), source]);
+            arguments.extend(next_argument(variable("source", self.position_of(&name)?)));
         }
         Ok(arguments)
     }
@@ -172,11 +187,15 @@ impl Line {
                 // Neither a `%x` nor a captured variable has a position.
                 let has_position = |source: &Argument| source.format.is_none() && !source.is_leading;
                 let mut positional = self.sources.iter().enumerate().filter(|(_, source)| has_position(source));
-                let missing = || format!("the template refers to argument {name}, which is missing");
+                let missing = || "the template has more placeholders than values; add a value for each `{}`".into();
                 positional.nth(position).ok_or_else(|| Failure(self.span, missing()))?.0
             }
             (None, Err(_)) => {
-                let invalid = || format!("`{name}` is not an identifier; use a named argument: `x = {name}`");
+                let invalid = || {
+                    format!(
+                        "a placeholder can only name a variable; write `{{}}`, and pass `{name}` after the template"
+                    )
+                };
                 let variable = captured(name, self.span).ok_or_else(|| Failure(self.span, invalid()))?;
                 let expression = vec![variable];
                 self.sources.push(Argument {
@@ -191,6 +210,16 @@ impl Line {
         self.used.push(position);
         Ok(position)
     }
+}
+
+/// Builds `, *reference`.
+fn next_argument(reference: TokenTree) -> [TokenTree; 3] {
+    [punct(',', Span::call_site()), punct('*', Span::call_site()), reference]
+}
+
+/// Builds `&format_args!(arguments)`.
+fn reference_to_format_args(arguments: Tokens) -> Tokens {
+    [vec![punct('&', Span::call_site())], format_args(arguments)].concat()
 }
 
 /// A variable of the expansion, which the user's expressions cannot see.

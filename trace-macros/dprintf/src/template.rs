@@ -34,7 +34,11 @@ impl Place {
         let depends_on_type = format.trim_end_matches('?').ends_with(['x', 'X', 'o', 'b', 'e', 'E', 'p']);
         // `{token:.4}` prints only the start of a string, so the trace must not have the rest.
         let has_precision = format[fill_length(format)..].contains('.');
-        let is_plain = !depends_on_type && !has_precision && !format.contains(['{', '}']);
+        // A reader limits padding, because it does not trust the trace.
+        let is_wide =
+            format.split(|it: char| !it.is_ascii_digit()).any(|width| width.parse().is_ok_and(|it: u32| it > 99));
+        let is_beyond_reader = is_wide || format.contains(['{', '}']);
+        let is_plain = !depends_on_type && !has_precision && !is_beyond_reader;
         is_plain.then(|| if format.is_empty() { "{}".to_owned() } else { format!("{{:{format}}}") })
     }
 

@@ -14,6 +14,10 @@ pub(crate) fn plain(name: &str) -> &str {
 
 /// Returns the identifier for the variable `name`, which may be a keyword. Returns `None` if the name is invalid.
 pub(crate) fn captured(name: &str, span: Span) -> Option<TokenTree> {
+    // Parsing `r#self.term` would give an error of its own.
+    if name.contains(|it: char| it.is_ascii_punctuation() && it != '_') {
+        return None;
+    }
     // Parse the name, because `Ident::new` panics on an invalid one. `self` and `Self` cannot be raw identifiers.
     let source = if matches!(name, "self" | "Self") { name.to_owned() } else { format!("r#{name}") };
     let mut tokens = source.parse::<TokenStream>().ok()?.into_iter();

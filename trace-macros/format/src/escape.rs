@@ -23,6 +23,24 @@ pub fn escape(text: &str) -> Cow<'_, str> {
     Cow::Owned(safe)
 }
 
+/// Removes the codes that set a terminal's colors and font. Other control codes are left for [`escape`].
+pub fn without_colors(text: String) -> String {
+    const START: &str = "\x1b[";
+    // Searching for one character is much faster, and nearly all texts lack it.
+    if !text.contains('\x1b') {
+        return text;
+    }
+    let Some((plain, rest)) = text.split_once(START) else { return text };
+    let mut plain = plain.to_owned();
+    for part in rest.split(START) {
+        match part.trim_start_matches(|it: char| it.is_ascii_digit() || matches!(it, ';' | ':')).strip_prefix('m') {
+            Some(after) => plain.push_str(after),
+            None => plain.extend([START, part]),
+        }
+    }
+    plain
+}
+
 /// Whether `character` must be escaped before it is written to a terminal or a JSON report.
 pub fn is_unsafe(character: char) -> bool {
     match character {

@@ -37,6 +37,9 @@ pub const BUILT_MS: &str = "built_ms";
 /// The `meta` key for an id that all traces of one run share.
 pub const RUN: &str = "run";
 
+/// The `meta` key that is `true` if the recorder finds the changes of a Raft's state by itself, and so leaves none out.
+pub const DECLARED_STATE: &str = "declared_state";
+
 /// The `meta` key under which the JSON reader lists ambiguous input, as a map from `KIND FIELD` to messages. It is
 /// derived from the events, so JSON output omits it.
 pub const AMBIGUOUS: &str = "peerscope.ambiguous";

@@ -9,8 +9,8 @@
 //!
 //!      time │peer 0              │peer 1
 //!     0.241 │t1 candidate
-//!     0.244 │                    │t1 vote: granted to
-//!           │                    │  0
+//!     0.244 │                    │t1 vote: granted to 0
+//!     0.950 │t1 14× heartbeat to 1, with no entries af…
 //! ```
 
 mod columns;
@@ -18,9 +18,10 @@ mod ink;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::fmt::{self, Display, Write};
 
-pub use self::columns::Columns;
+pub use self::columns::{Columns, LongLines};
 use self::ink::Ink;
 pub use self::ink::{color_of_peer, wants_color};
 use crate::escape::escape;
@@ -28,10 +29,16 @@ use crate::filter::Level;
 use crate::value::ValueRef;
 
 /// The topic of a line that was given none. It is not printed.
-const DEFAULT_TOPIC: &str = "log";
+pub const DEFAULT_TOPIC: &str = "log";
 
 /// The name of the value with which a line states its own term.
 pub const TERM_FIELD: &str = "term";
+
+/// The field of a line that has the term of its declared state at that moment. It wins over a [`TERM_FIELD`].
+pub const EXACT_TERM_FIELD: &str = "exact_term";
+
+/// The field of a `term` event that says how many ns earlier the change may have happened.
+pub const SECTION_FIELD: &str = "section_ns";
 
 /// Returns the term that the value of a [`TERM_FIELD`] states. A newtype is recorded as text, such as `Term(7)`,
 /// `Term { value: 7 }` or `T7`.
@@ -46,6 +53,13 @@ pub fn term_of(value: ValueRef<'_>) -> Option<u64> {
     }
 }
 
+/// Returns the template that reads as `text`. The `msg` of a line is a template, so finished text needs its braces doubled.
+pub fn template_of(text: &str) -> Cow<'_, str> {
+    // Unlike a search that stops at the first brace, this loop is vectorized.
+    let has_braces = text.bytes().fold(false, |found, byte| found | matches!(byte, b'{' | b'}'));
+    if has_braces { text.replace('{', "{{").replace('}', "}}").into() } else { text.into() }
+}
+
 /// One line to print.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Line<'a> {
@@ -53,6 +67,8 @@ pub struct Line<'a> {
     pub peer: Option<&'a str>,
     /// The term of that peer.
     pub term: Option<u64>,
+    /// The term that the peer may have entered already, because it did so in the same critical section or step.
+    pub next_term: Option<u64>,
     /// Whether an importer has only guessed that term from the message.
     pub is_term_guessed: bool,
     /// Its topic, or the target of a `tracing` event.
@@ -64,11 +80,14 @@ pub struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    /// Appends `t3`, or `t3?` for a guess, or nothing.
-    fn push_term(&self, out: &mut String) {
+    /// Appends `t3`, or `t3/4` for either term, or `t3?` for a guess, or nothing.
+    pub fn push_term(&self, out: &mut String) {
         if let Some(term) = self.term {
             // Writing to a `String` cannot fail.
             let _ = write!(out, "t{term}");
+            if let Some(next) = self.next_term {
+                let _ = write!(out, "/{next}");
+            }
             out.extend(self.is_term_guessed.then_some('?'));
         }
     }
@@ -136,8 +155,8 @@ pub fn level_label(level: Level) -> &'static str {
     }
 }
 
-/// Many programs end each message with a line end, as `printf` requires.
-fn without_line_end(message: &str) -> &str {
+/// Returns `message` without its line end. Many programs end each message with one, as `printf` requires.
+pub fn without_line_end(message: &str) -> &str {
     message.trim_end_matches(['\n', '\r'])
 }
 

@@ -71,7 +71,7 @@ impl Runtime {
 
     /// Runs the simulation until `future` completes.
     pub fn block_on<F: Future>(&self, future: F) -> F::Output {
-        self.inner.block_on(world::timed(false, on_this_thread(future)))
+        self.inner.block_on(world::timed(on_this_thread(future)))
     }
 
     /// As [`sim::Runtime::take_rand_log`].
@@ -146,14 +146,14 @@ pub struct LocalHandle {
 }
 
 impl LocalHandle {
-    /// Spawns a task on the node. The first task after a crash is expected to restore its state.
+    /// Spawns a task on the node. The first task after a crash starts a new incarnation.
     #[track_caller]
     pub fn spawn<F: Future<Output: Send> + Send + 'static>(&self, future: F) -> task::Task<F::Output> {
         if world::is_clerk(self.address) {
-            return self.inner.spawn(world::timed(false, unnamed(future)));
+            return self.inner.spawn(world::timed(unnamed(future)));
         }
         if let Some(peer) = world::peer(self.address) {
-            return self.inner.spawn(world::timed(false, unnamed(peer.instrument(future))));
+            return self.inner.spawn(world::timed(unnamed(peer.instrument(future))));
         }
         let mut peer = peerscope::Peer::builder(self.address);
         if let Some(group) = world::group(self.address) {
@@ -161,10 +161,9 @@ impl LocalHandle {
         }
         let peer = peer.start();
         world::with(|world| world.peers.insert(self.address, peer.clone()));
-        let restoring = peer.incarnation() > 0;
-        if restoring {
+        if peer.incarnation() > 0 {
             world::fault("restart", &[self.address]);
         }
-        self.inner.spawn(world::timed(restoring, unnamed(peer.instrument(future))))
+        self.inner.spawn(world::timed(unnamed(peer.instrument(future))))
     }
 }

@@ -180,8 +180,7 @@ impl NetLocalHandle {
                     header.replied(fields::of(&reply), line);
                     net.send(from, reply_tag, id, reply).await
                 };
-                sim::task::spawn_local(world::timed(false, peerscope::task::tracked(method::<Req>(), respond)))
-                    .detach();
+                sim::task::spawn_local(world::timed(peerscope::task::tracked(method::<Req>(), respond))).detach();
             }
         };
         task::spawn_local(serve).detach();

@@ -14,5 +14,5 @@ pub fn spawn<F: Future<Output: Send> + Send + 'static>(future: F) -> Task<F::Out
 /// As [`sim::task::spawn_local`].
 #[track_caller]
 pub fn spawn_local<F: Future + 'static>(future: F) -> Task<F::Output> {
-    sim::task::spawn_local(world::timed(false, peerscope::task::unnamed(future)))
+    sim::task::spawn_local(world::timed(peerscope::task::unnamed(future)))
 }

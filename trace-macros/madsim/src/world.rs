@@ -68,11 +68,10 @@ pub(crate) fn fault(what: &str, nodes: &[SocketAddr]) {
 }
 
 /// Polls `future` at the simulated time.
-pub(crate) fn timed<F: Future>(restoring: bool, future: F) -> impl Future<Output = F::Output> {
+pub(crate) fn timed<F: Future>(future: F) -> impl Future<Output = F::Output> {
     let mut future = Box::pin(future);
     std::future::poll_fn(move |context| {
         NOW.set(Some(with(|world| world.start.get_or_insert_with(Instant::now).elapsed())));
-        let mut poll = || future.as_mut().poll(context);
-        if restoring { peerscope::raft::while_restoring(poll) } else { poll() }
+        future.as_mut().poll(context)
     })
 }

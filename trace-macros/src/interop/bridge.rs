@@ -2,7 +2,7 @@
 //!
 //! The messages go to the same file as Peerscope's own events, in order, and are attributed to the current task's peer.
 //!
-//! Each becomes a `log` event, with the formatted message as `msg` and the key-value pairs as `args`. Its topic, which
+//! Each becomes a `log` event, with the template of its finished text as `msg` and the key-value pairs as `args`. Its topic, which
 //! the `PEERSCOPE` filter matches, is the target (`log`), or the tag or module (`slog`).
 
 #[cfg(feature = "log")]
@@ -11,9 +11,9 @@ mod log;
 mod slog;
 
 use std::cell::RefCell;
-use std::fmt;
 
 use peerscope_format::filter::Level;
+use peerscope_format::print::template_of;
 use peerscope_format::shape::{Encoding, Field, Shape};
 use peerscope_format::value::{ValueRef, put_text};
 use peerscope_format::varint::{Sink, put_u64};
@@ -26,7 +26,7 @@ pub(crate) use self::log::has_log_bridge;
 #[cfg(feature = "slog")]
 pub use self::slog::SlogDrain;
 use crate::recording::arg::decoded::each_entry;
-use crate::recording::arg::{Arg, Formatted, constant, source_line};
+use crate::recording::arg::{Arg, constant, source_line};
 use crate::recording::context::scope::with_current;
 use crate::recording::globals;
 use crate::recording::printer::{Text, printer};
@@ -37,7 +37,7 @@ use crate::recording::site::Pinning;
 struct LogRecord<'a> {
     level: Level,
     topic: &'a str,
-    message: fmt::Arguments<'a>,
+    message: &'a str,
     /// Its source location.
     place: Place<'a>,
 }
@@ -70,23 +70,23 @@ fn recorder_of(level: Level, topic: &str) -> Option<&'static Recorder> {
     })
 }
 
-/// Records and prints a message with the key-value pairs that `collect` finds. Both involve user code, so they are
+/// Records and prints a message with the key-value pairs that `collect` finds. Those involve user code, so they are
 /// encoded before the record begins.
 fn record_entry(entry: &LogRecord<'_>, collect: impl FnOnce(&mut KeyValues)) {
-    let message = Formatted::new(entry.message);
     let collect = |values: &mut KeyValues| {
         collect(values);
         values.put_span_fields();
     };
     KeyValues::with(collect, |values| {
         if let Some(printer) = printer() {
-            let mut text = Text::new(format_args!("{message:?}"));
+            let mut text = Text::new(format_args!("{}", entry.message));
             each_entry(&values.bytes, |name, value| text.field(name, value));
             with_current(|scope| printer.line(scope, entry.topic, entry.level, &text));
         }
         let Some(recorder) = recorder_of(entry.level, entry.topic) else { return };
         let (key, variant) = entry.shape_key();
         let Some(shape) = recorder.foreign_shape(key, variant, || entry.shape()) else { return recorder.lose() };
+        let message = template_of(entry.message);
         let source = entry.source();
         let max_len = message.max_len() + values.bytes.len() + 32 + entry.topic.max_len() + source.max_len();
         with_current(|scope| {

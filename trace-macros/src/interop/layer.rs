@@ -77,14 +77,6 @@ where
     PeerscopeLayer::builder().boxed()
 }
 
-/// As [`layer`], for `tracing` events up to `level`.
-pub fn layer_up_to<S>(level: LevelFilter) -> Filtered<PeerscopeLayer, ForeignEvents, S>
-where
-    S: Subscriber + for<'l> LookupSpan<'l>,
-{
-    PeerscopeLayer::builder().up_to(level).build()
-}
-
 /// A subscriber with no other layer, which can therefore disable levels globally.
 pub(crate) fn subscriber() -> impl Subscriber + Send + Sync {
     let (layer, filter) = PeerscopeLayer::builder().parts();
@@ -271,10 +263,11 @@ impl PeerscopeLayer {
         self.filter.as_ref().is_some_and(|filter| !metadata().is_some_and(|metadata| filter.wants(metadata)))
     }
 
-    /// Prints `event`, if the printer wants it. Returns `false` if it got here for the printer alone.
+    /// Prints `event`, if the printer wants it, and leaves its formatted values in `texts`. Returns `false` if it got
+    /// here for the printer alone.
     #[cold]
     #[inline(never)]
-    fn print<S>(&self, event: &Event<'_>, context: &Context<'_, S>) -> bool
+    fn print<S>(&self, event: &Event<'_>, context: &Context<'_, S>, texts: &mut Vec<String>) -> bool
     where
         S: Subscriber + for<'l> LookupSpan<'l>,
     {
@@ -287,6 +280,7 @@ impl PeerscopeLayer {
             let printed = Printed::of(event, span.as_ref().and_then(spans::fields_of).as_ref());
             let peer = span.and_then(|span| span.extensions().get::<SpanPeer>().cloned());
             with_peer_scope(peer.as_ref(), |scope| printed.print(printer, scope, event));
+            *texts = printed.texts;
         }
         recorder().is_some() && (is_of_network || is_from_log(metadata) || is_recorded(metadata))
     }
@@ -325,7 +319,8 @@ where
     }
 
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
-        if may_print() && !self.print(event, &context) {
+        let mut texts = Vec::new();
+        if may_print() && !self.print(event, &context, &mut texts) {
             return;
         }
         let Some(recorder) = recorder() else { return };
@@ -343,7 +338,7 @@ where
                 return;
             }
         }
-        if has_seen_spans() && record_in_spans(recorder, peer.as_ref(), event, &context) {
+        if has_seen_spans() && record_in_spans(recorder, peer.as_ref(), event, &texts, &context) {
             return;
         }
         if let Some(numbers) = Numbers::usual_at(event.metadata()) {
@@ -354,7 +349,7 @@ where
             }
         }
         with_values(|values| {
-            event.record(values);
+            values.collect(event, &texts);
             with_peer_scope(peer.as_ref(), |scope| record_event(recorder, scope, event, values));
         });
     }
@@ -459,14 +454,20 @@ fn with_peer_scope(peer: Option<&SpanPeer>, run: impl FnOnce(&Scope)) {
 
 /// Records an event with the fields of its spans. Returns `false`, and does nothing, if there are none.
 #[inline(never)]
-fn record_in_spans<S>(recorder: &Recorder, peer: Option<&SpanPeer>, event: &Event<'_>, context: &Context<'_, S>) -> bool
+fn record_in_spans<S>(
+    recorder: &Recorder,
+    peer: Option<&SpanPeer>,
+    event: &Event<'_>,
+    texts: &[String],
+    context: &Context<'_, S>,
+) -> bool
 where
     S: Subscriber + for<'l> LookupSpan<'l>,
 {
     let spans: Option<SpanFields> = context.event_span(event).as_ref().and_then(spans::fields_of);
     let Some(spans) = spans else { return false };
     with_values(|values| {
-        event.record(values);
+        values.collect(event, texts);
         let mut line = BareLine {
             key: std::ptr::from_ref(event.metadata()) as usize,
             signature: values.signature,
@@ -578,7 +579,8 @@ where
             return;
         }
         let Some(shape) = recorder.foreign_shape(key, variant, make) else { return recorder.lose() };
-        append(recorder, scope, Form { shape, pinning: Pinning::Talks }, 32 + entries.len(), |out| {
+        // An instrumented future leaves its span after each poll, and still waits.
+        append(recorder, scope, Form { shape, pinning: Pinning::Keeps }, 32 + entries.len(), |out| {
             id.into_u64().put(out);
             put_map(out, count, entries);
         });

@@ -27,14 +27,7 @@ macro_rules! __mirrors {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __mirror {
-    (($($peer:expr)?) $target:expr, $level:ident, ($($message:tt)+) $(($value:ident $name:literal $format:literal))*) => {
-        $crate::__mirror!(@[term] ($($peer)?) $target, $level, ($($message)+) $(($value $name $format))*)
-    };
-    // Without `term`, one of the values has that name.
-    (
-        @[$($term:ident)?] ($($peer:expr)?) $target:expr, $level:ident, ($($message:tt)+)
-        $(($value:ident $name:literal $format:literal))*
-    ) => {{
+    (($($peer:expr)?) $target:expr, $level:ident, ($($message:tt)+) $(($value:ident $name:literal $format:literal))*) => {{
         #[allow(unused_imports)]
         use $crate::__private::{FormattedArg as _, TypedArg as _};
         let peer = $crate::__peer!($($peer)?);
@@ -43,7 +36,7 @@ macro_rules! __mirror {
             $crate::__private::tracing::Level::$level,
             {
                 "peerscope.peer" = $crate::__private::tracing::field::display($crate::__private::Label(peer)),
-                $($term = $crate::__private::term_of(peer),)?
+                term = $crate::__private::term_of(peer),
                 $($name = (&$crate::__private::Named($value)).peerscope_mirror(format_args!($format, $value)),)*
             },
             $($message)+
@@ -51,24 +44,29 @@ macro_rules! __mirror {
     }};
 }
 
-/// Emits a line of `dprintf!` to `tracing`. An event has one target. It is `peerscope::TOPIC`, unless the subscriber
-/// does not want that, and its filter may name the caller's module instead.
+/// Emits a line of `dprintf!` to `tracing`. As with `tracing`'s own macros, its target is the module of the call.
 #[cfg(feature = "tracing")]
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __mirror_line {
-    ($peer:ident $topic:literal $level:ident $term:tt $($rest:tt)*) => {{
-        const PEERSCOPE_LEVEL: $crate::__private::tracing::Level = $crate::__private::tracing::Level::$level;
-        // If other targets are on by default, the filter has turned this topic off on purpose.
-        if $crate::__private::tracing::level_enabled!(PEERSCOPE_LEVEL)
-            && !$crate::__private::is_on_by_default(PEERSCOPE_LEVEL)
-            && !$crate::__private::tracing::enabled!(target: concat!("peerscope::", $topic), PEERSCOPE_LEVEL)
-        {
-            $crate::__mirror!(@$term ($peer) module_path!(), $level, $($rest)*)
-        } else {
-            $crate::__mirror!(@$term ($peer) concat!("peerscope::", $topic), $level, $($rest)*)
+    (
+        $peer:ident $topic:literal $level:ident ($($message:tt)+) [$($term:ident)?] ($stated_term:expr)
+        $(($value:ident $name:literal))*
+    ) => {
+        if $crate::__mirrors!(module_path!(), $level) {
+            let _mirroring = $crate::__private::Mirroring::begin();
+            $crate::__private::tracing::event!(
+                $crate::__private::tracing::Level::$level,
+                {
+                    "peerscope.peer" = $crate::__private::tracing::field::display($crate::__private::Label($peer)),
+                    topic = $crate::__private::named_topic($topic),
+                    $($term = $stated_term.or_else(|| $crate::__private::term_of($peer)),)?
+                    $($name = (&$crate::__private::Named($value)).peerscope_mirror(format_args!("{}", $value)),)*
+                },
+                $($message)+
+            );
         }
-    }};
+    };
 }
 
 /// Without the `tracing` feature, there are no subscribers.
@@ -122,31 +120,54 @@ pub fn term_of(peer: &impl InScope) -> Option<u64> {
     peer.with_scope(|scope| scope.scope().encoded_term().checked_sub(1))
 }
 
-/// Whether a subscriber may want mirrored events of this level from a target that its filter does not name.
+/// Returns the topic of a line, unless it was given none.
 #[cfg(feature = "tracing")]
-pub fn is_on_by_default(level: tracing::Level) -> bool {
-    use tracing::callsite::{DefaultCallsite, Identifier};
-    use tracing::field::FieldSet;
-    use tracing::metadata::Kind;
-    use tracing::{Level, Metadata};
+pub fn named_topic(topic: &str) -> Option<&str> {
+    (topic != peerscope_format::print::DEFAULT_TOPIC).then_some(topic)
+}
 
-    // `enabled!` would leave its answer behind in the per-layer filters, which then apply it to the next event.
-    macro_rules! interest {
-        ($level:expr) => {{
-            static SITE: DefaultCallsite = DefaultCallsite::new(&METADATA);
-            static METADATA: Metadata<'static> = {
-                let fields = FieldSet::new(&[PEER_FIELD], Identifier(&SITE));
-                Metadata::new("any target", "", $level, None, None, None, fields, Kind::EVENT)
-            };
-            SITE.interest()
-        }};
+#[cfg(all(feature = "tracing", feature = "log"))]
+thread_local! {
+    static IS_MIRRORING: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+}
+
+/// Marks the time in which this thread passes a line to `tracing`. That may pass it on to `log`, where nothing else
+/// tells it from the program's other lines, and the bridge would record it a second time.
+#[cfg(feature = "tracing")]
+#[derive(Debug)]
+pub struct Mirroring {
+    /// A `Display` may log while its line is mirrored.
+    #[cfg(feature = "log")]
+    was_mirroring: bool,
+}
+
+#[cfg(feature = "tracing")]
+impl Mirroring {
+    /// Lasts until the result is dropped.
+    #[inline(always)]
+    pub fn begin() -> Self {
+        Mirroring {
+            #[cfg(feature = "log")]
+            was_mirroring: IS_MIRRORING.replace(true),
+        }
     }
-    let interest = match level {
-        Level::ERROR => interest!(Level::ERROR),
-        Level::WARN => interest!(Level::WARN),
-        Level::INFO => interest!(Level::INFO),
-        Level::DEBUG => interest!(Level::DEBUG),
-        Level::TRACE => interest!(Level::TRACE),
-    };
-    !interest.is_never()
+}
+
+#[cfg(all(feature = "tracing", feature = "log"))]
+impl Drop for Mirroring {
+    #[inline]
+    fn drop(&mut self) {
+        IS_MIRRORING.set(self.was_mirroring);
+    }
+}
+
+/// Whether this thread is passing a line to `tracing`.
+#[cfg(all(feature = "tracing", feature = "log"))]
+pub(crate) fn is_mirroring() -> bool {
+    IS_MIRRORING.get()
+}
+
+#[cfg(all(not(feature = "tracing"), feature = "log"))]
+pub(crate) fn is_mirroring() -> bool {
+    false
 }

@@ -63,7 +63,7 @@ impl Recorder {
         let (scope, thread, created_at) = (scope::current(), thread::current().id(), Location::caller());
         let recorder = Recorder { scope, thread, created_at, state: Mutex::default() };
         if let Some(name) = recorder.test() {
-            event!(Called::new(&recorder, created_at), TestBegin { "name": name });
+            event!(Called::new(&recorder, created_at), TestBegin, name = name);
         }
         Arc::new(recorder)
     }
@@ -185,6 +185,6 @@ impl Drop for Recorder {
         // Another thread may outlive a test that failed.
         let verdict =
             if why.is_some() { Some("fail") } else { (thread::current().id() == self.thread).then_some("pass") };
-        event!(Called::new(&*self, self.created_at), TestEnd { "name": name, "verdict": verdict, "why": why.as_deref() });
+        event!(Called::new(&*self, self.created_at), TestEnd, name = name, verdict = verdict, why = why.as_deref());
     }
 }

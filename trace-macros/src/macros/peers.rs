@@ -1,4 +1,7 @@
 //! The macros that start a peer and enter it in one call.
+//!
+//! They call functions by their paths. A method call would find a trait that the user has imported for all types first,
+//! such as `tracing::Instrument`.
 
 /// Starts a peer, and attributes this thread's events to it until the guard is dropped: `start!(id, members)`.
 ///
@@ -13,7 +16,7 @@
 #[macro_export]
 macro_rules! start {
     ($id:expr $(, $members:expr)? $(,)?) => {
-        $crate::__start!($id $(, $members)?).enter()
+        $crate::Peer::enter(&$crate::__start!($id $(, $members)?))
     };
 }
 
@@ -31,10 +34,10 @@ macro_rules! start {
 #[macro_export]
 macro_rules! start_async {
     ($id:expr, $future:expr $(,)?) => {
-        $crate::__start!($id).instrument($future)
+        $crate::Peer::instrument(&$crate::__start!($id), $future)
     };
     ($id:expr, $members:expr, $future:expr $(,)?) => {
-        $crate::__start!($id, $members).instrument($future)
+        $crate::Peer::instrument(&$crate::__start!($id, $members), $future)
     };
 }
 
@@ -49,7 +52,10 @@ macro_rules! __start {
     // The statements end the borrows of the arguments, which a future may then move.
     ($id:expr, $members:expr) => {{
         let id = $crate::peer_id!($id);
-        let members = ::std::iter::IntoIterator::into_iter($members).map(|id| $crate::peer_id!(id)).collect();
+        let mut members = ::std::vec::Vec::new();
+        for member in $members {
+            ::std::vec::Vec::push(&mut members, $crate::peer_id!(member));
+        }
         $crate::__private::start_member(id, members)
     }};
 }

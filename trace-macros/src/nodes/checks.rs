@@ -64,7 +64,7 @@ impl World {
             let why = format!(
                 "the nodes disagree: node {node} applies {command} at index {index}, where node {by} has applied {first}"
             );
-            self.fail_as(Some("nodes-disagree"), None, why);
+            self.fail_as(&[("cause", "nodes-disagree")], None, why);
         }
     }
 
@@ -72,7 +72,7 @@ impl World {
     pub(super) fn warm_up(&'static self) -> Checked {
         let fail = |why| {
             let why = format!("the system does not work even without faults: {why}");
-            self.fail_as(Some("fails-without-faults"), Some(self.system.lines.start), why)
+            self.fail_as(&[("cause", "fails-without-faults")], Some(self.system.lines.start), why)
         };
         let (limit, mut deadline) = (self.patience(), self.deadline(self.patience()));
         deadline.await_call(0, None)?.map_err(|errors| fail(format!("no Put succeeds within {limit:?} ({errors})")))?;
@@ -145,13 +145,15 @@ impl World {
     fn check_node(&'static self, node: usize, goal: u64, limit: Duration) -> Checked {
         let mut deadline = self.deadline(limit);
         loop {
-            let (line, problem) = match self.host(node) {
+            let (cause, line, problem) = match self.host(node) {
                 host if host.is_removed => return Ok(()),
                 _ if self.machine_for(node).is_err() => (
+                    "no-restart",
                     self.system.lines.start,
                     format!("a node does not restart: Start of node {node} has not set its State"),
                 ),
                 _ if self.progress(node) < goal => (
+                    "node-behind",
                     self.system.lines.run,
                     format!("a node stays behind: node {node} has applied index {} of {goal},", self.progress(node)),
                 ),
@@ -159,7 +161,7 @@ impl World {
             };
             if !deadline.retry()? {
                 let why = format!("{problem} {limit:?} after the last fault");
-                return Err(self.fail_as(Some("no-recovery"), Some(line), why));
+                return Err(self.fail_as(&[("cause", cause)], Some(line), why));
             }
             self.call_again();
         }
@@ -182,7 +184,8 @@ impl World {
                      after the last fault",
                     quoted(&got)
                 );
-                return Err(self.fail_as(Some("unread-write"), Some(self.system.lines.get), why));
+                let facts = [("cause", "unread-write"), ("unread", value), ("reader", &node.to_string())];
+                return Err(self.fail_as(&facts, Some(self.system.lines.get), why));
             }
         }
         Ok(())
@@ -220,7 +223,11 @@ impl World {
         let why = format!("no progress: no {call} succeeds within {limit:?} after the last fault ({errors})");
         // A write that hangs has the same causes as a node that stays behind. One that is refused has others.
         let hangs = call == "Put" && errors.contains(NO_ANSWER);
-        self.fail_as(Some("no-recovery"), Some(if hangs { self.system.lines.run } else { self.system.lines.put }), why)
+        self.fail_as(
+            &[("cause", "no-progress")],
+            Some(if hangs { self.system.lines.run } else { self.system.lines.put }),
+            why,
+        )
     }
 }
 

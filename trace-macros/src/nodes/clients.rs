@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::operations::Random;
 use super::scheduler::Value::{Number, Text};
-use super::scheduler::{Machine, record_step, request};
+use super::scheduler::{Machine, record_commands, record_step, request};
 use super::world::{Checked, World, Written};
 use super::{Fault, Node, system};
 use crate::scenario::steps::Step;
@@ -55,9 +55,7 @@ impl World {
         let is_quiet = self.state().is_quiet;
         match (step.action, self.machine_for(id)) {
             ("commands", Ok(_)) if !is_quiet => {
-                let subject =
-                    if step.amount == 1 { "a command goes".into() } else { format!("{} commands go", step.amount) };
-                record_step(step, &format!("{subject} to node {id}"));
+                record_commands(step, &format!("to node {id}"));
                 (0..step.amount).for_each(|_| self.call_once(id, self.new_write()));
             }
             ("steady-commands", ..) if step.amount > 0 => {

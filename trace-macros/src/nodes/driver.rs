@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
-use super::scheduler::{self, Machine, Value, record_phase, request, request_with};
+use super::scheduler::{self, Machine, Value, request, request_with};
 use super::world::{Checked, World};
 use super::{Fault, System, endings};
 use crate::recording::context::scope::with_current;
@@ -124,7 +124,7 @@ impl World {
     fn end_faults(&'static self) -> Checked {
         self.end_pauses();
         self.end_disk_errors();
-        record_phase("all faults end");
+        Machine::TEST.emit("test.phase", &[("name", Value::Text("all faults end")), ("recovery", Value::Bool(true))]);
         record::end_delays();
         self.end_slowness();
         self.heal();

@@ -79,10 +79,20 @@ impl Machine {
 
 /// Records that a step has an effect.
 pub(super) fn record_step(step: &Step, text: &str) {
+    record_step_with(step, text, &[]);
+}
+
+/// The same for a step whose commands go `to` a node.
+pub(super) fn record_commands(step: &Step, to: &str) {
+    record_step_with(step, &step.describe_commands(to), &[("commands_to", Value::Text(to))]);
+}
+
+fn record_step_with(step: &Step, text: &str, more: &[(&str, Value<'_>)]) {
     let numbers =
         [("who", step.who as u64), ("amount", step.amount), ("for", step.wait.as_nanos() as u64), ("rule", step.rule)];
     let texts = [("name", Value::Text(text)), ("action", Value::Text(step.action))];
-    Machine::TEST.emit("test.phase", &[&texts[..], &numbers.map(|(name, it)| (name, Value::Number(it)))].concat());
+    Machine::TEST
+        .emit("test.phase", &[&texts[..], &numbers.map(|(name, it)| (name, Value::Number(it))), more].concat());
 }
 
 /// Adds a line to the story that is no step of the plan.

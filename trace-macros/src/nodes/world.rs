@@ -135,13 +135,13 @@ impl World {
     ///
     /// Without a `line`, the failure is at the user's line that the calling thread is at.
     pub(super) fn fail(&self, line: Option<Line>, why: String) -> String {
-        self.fail_as(None, line, why)
+        self.fail_as(&[], line, why)
     }
 
-    /// The same for one of our checks. The analyzer decides by its `cause`, in `detect/src/recorded.rs`.
-    pub(super) fn fail_as(&self, cause: Option<&str>, line: Option<Line>, why: String) -> String {
+    /// The same for one of our checks. The analyzer decides by the field `cause` among its `facts`, in `detect/src/recorded.rs`.
+    pub(super) fn fail_as(&self, facts: &[(&str, &str)], line: Option<Line>, why: String) -> String {
         let src = line.map(|line| format!("{}:{}", line.file(), line.line()));
-        let mut fields = Vec::from_iter(cause.map(|cause| ("cause", Value::Text(cause))));
+        let mut fields = Vec::from_iter(facts.iter().map(|(name, text)| (*name, Value::Text(text))));
         fields.push(("why", Value::Text(&why)));
         fields.extend(src.as_deref().map(|src| ("src", Value::Text(src))));
         self.end(Err(why.clone()), &fields).err().unwrap_or(why)

@@ -65,7 +65,10 @@ impl Activity {
         }
     }
 
-    pub(super) fn begin_append(&self, rpc: u64, indexes: RangeInclusive<u64>) {
+    /// Notes a request that carries `count` entries after `prev_index`, if it has any.
+    pub(super) fn begin_append(&self, rpc: u64, prev_index: Option<u64>, count: Option<u64>) {
+        let (Some(prev), Some(count @ 1..)) = (prev_index, count) else { return };
+        let indexes = prev.saturating_add(1)..=prev.saturating_add(count);
         let mut appends = lock(&self.appends);
         appends.push_front((Some(rpc), indexes));
         appends.truncate(REMEMBERED_REQUESTS);

@@ -2,7 +2,7 @@
 //!
 //! They are separate types from the ordinary tracked locks, so that those do not pay for the comparison.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;
@@ -11,28 +11,17 @@ use std::sync::{Arc, LockResult, PoisonError, TryLockError, TryLockResult};
 
 use super::tracker::Tracker;
 use super::view::{State, Vote};
-use crate::recording::context::peer::TermArg;
+use crate::recording::context::peer::{Peer, TermArg};
 use crate::sync;
 
 type Shared = Arc<Tracker>;
 
+/// Whether such a lock exists. Without it, a line of any program would register the destructor of `HELD`.
+static IN_USE: AtomicBool = AtomicBool::new(false);
+
 thread_local! {
-    static RESTORING: Cell<bool> = const { Cell::new(false) };
     /// The address and tracker of each state that this thread has locked.
     static HELD: RefCell<Vec<(usize, Shared)>> = const { RefCell::new(Vec::new()) };
-}
-
-/// Runs start-up code that creates a [`Mutex`] and then reads the disk into it. Recording starts at the next lock
-/// outside this function.
-pub fn while_restoring<R>(run: impl FnOnce() -> R) -> R {
-    struct Reset(bool);
-    impl Drop for Reset {
-        fn drop(&mut self) {
-            RESTORING.set(self.0);
-        }
-    }
-    let _reset = Reset(RESTORING.replace(true));
-    run()
 }
 
 /// Records that term, vote and log are now on disk. Does nothing unless `state` is in a locked [`Mutex`] or a
@@ -56,24 +45,37 @@ pub fn persisted_values(term: impl TermArg, vote: impl Vote, last_index: impl Te
     }
 }
 
+/// Returns the peer that has created the lock around `state`, if this thread holds that lock.
+pub(super) fn owner_of(state: &dyn State) -> Option<Peer> {
+    let find = |held: &[(usize, Shared)]| held.iter().find(|it| it.0 == state.__address())?.1.peer.clone();
+    HELD.try_with(|held| find(&held.borrow())).ok()?
+}
+
+/// Returns the peer that has created the lock which this thread has acquired last, of those that it holds.
+pub(crate) fn owner_of_held() -> Option<Peer> {
+    if !IN_USE.load(Relaxed) {
+        return None;
+    }
+    // A signal handler may have interrupted a change of the list.
+    HELD.try_with(|held| held.try_borrow().ok()?.last()?.1.peer.clone()).ok()?
+}
+
 macro_rules! state_lock {
     ($name:ident, $guard:ident, $lock:ident, $try_lock:ident) => {
         /// A tracked lock that records changes to its [`State`] at each unlock, with the line that acquired it.
         pub struct $name<T> {
             inner: sync::$name<T>,
             tracker: Shared,
-            started: AtomicBool,
         }
 
         impl<T: State> $name<T> {
-            /// Creates the lock. After a restart, `state` counts as restored from disk; see also [`while_restoring`].
+            /// Creates the lock. You may read the disk into `state` before or after this call.
             #[track_caller]
             pub fn new(state: T) -> Self {
-                let (tracker, started) = (Shared::default(), !RESTORING.get());
-                if started {
-                    tracker.observe(&state);
-                }
-                $name { inner: sync::$name::new(state), tracker, started: started.into() }
+                IN_USE.store(true, Relaxed);
+                let tracker = Shared::default();
+                tracker.observe(&state);
+                $name { inner: sync::$name::new(state), tracker }
             }
 
             /// Acquires exclusive access.
@@ -104,16 +106,9 @@ macro_rules! state_lock {
             #[track_caller]
             fn guard<'a>(&'a self, inner: sync::$guard<'a, T>) -> $guard<'a, T> {
                 let caller = Location::caller();
-                if !self.started.load(Relaxed) {
-                    if RESTORING.get() {
-                        return $guard { inner, tracker: None, caller };
-                    }
-                    self.started.store(true, Relaxed);
-                    self.tracker.observe(&*inner);
-                }
-                self.tracker.begin_change();
+                self.tracker.begin_change(&*inner, caller);
                 let _ = HELD.try_with(|held| held.borrow_mut().push((T::__address(&inner), self.tracker.clone())));
-                $guard { inner, tracker: Some(&self.tracker), caller }
+                $guard { inner, tracker: &self.tracker, caller }
             }
         }
 
@@ -127,13 +122,13 @@ macro_rules! state_lock {
         #[must_use = "if unused the lock will immediately unlock"]
         pub struct $guard<'a, T: State> {
             inner: sync::$guard<'a, T>,
-            tracker: Option<&'a Shared>,
+            tracker: &'a Shared,
             caller: &'static Location<'static>,
         }
 
         impl<T: State> Drop for $guard<'_, T> {
             fn drop(&mut self) {
-                let Some(tracker) = self.tracker else { return };
+                let tracker = self.tracker;
                 let _ = HELD.try_with(|held| held.borrow_mut().retain(|(_, other)| !Arc::ptr_eq(tracker, other)));
                 // A panic leaves the state half updated, and a second panic in the declaration would abort.
                 if !std::thread::panicking() {

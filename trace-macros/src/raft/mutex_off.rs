@@ -5,12 +5,6 @@ pub use std::sync::{Mutex, MutexGuard, RwLock, RwLockWriteGuard};
 
 use crate::recording::context::peer::TermArg;
 
-/// Calls `run`.
-#[inline(always)]
-pub fn while_restoring<R>(run: impl FnOnce() -> R) -> R {
-    run()
-}
-
 /// Does nothing.
 #[inline(always)]
 pub fn persisted_values(_term: impl TermArg, _vote: impl super::view::Vote, _last_index: impl TermArg) {}
@@ -18,3 +12,13 @@ pub fn persisted_values(_term: impl TermArg, _vote: impl super::view::Vote, _las
 /// Does nothing.
 #[inline(always)]
 pub fn persisted(_state: &impl super::view::State) {}
+
+/// Returns `None`, because these locks do not know their peers.
+pub(super) fn owner_of(_: &dyn super::State) -> Option<crate::recording::context::peer::Peer> {
+    None
+}
+
+/// The same.
+pub(crate) fn owner_of_held() -> Option<crate::recording::context::peer::Peer> {
+    None
+}

@@ -6,7 +6,7 @@ use std::io::Write;
 use peerscope_format::value::Id;
 use peerscope_format::varint::{self, Sink, put_u64};
 
-use crate::recording::arg::{Arg, Layout, Named, Sealed};
+use crate::recording::arg::{Arg, Layout, Named, Sealed, ToArg};
 
 /// Fields beyond this many bytes are left out, and so are longer values than this.
 const CAPACITY: usize = 384;
@@ -61,8 +61,14 @@ impl fmt::Debug for Scalars {
 
 impl<'a> Named<'a, Scalars> {
     /// Makes the event macros record a map. They would otherwise format this type as text.
-    pub(super) fn peerscope_arg(&self, _: fmt::Arguments<'_>) -> &'a Scalars {
+    pub(super) fn peerscope_once(&self, _: fmt::Arguments<'_>) -> &'a Scalars {
         self.0
+    }
+}
+
+impl ToArg for Scalars {
+    fn to_arg(&self) -> impl Arg {
+        self
     }
 }
 

@@ -19,15 +19,15 @@ pub struct Tracker {
     #[cfg(feature = "record")]
     shadow: Mutex<Option<Shadow>>,
     #[cfg(feature = "record")]
-    peer: Option<Peer>,
+    pub(super) peer: Option<Peer>,
     _private: (),
 }
 
 crate::forward::default!(Tracker);
 
 impl Tracker {
-    /// Creates a tracker for the entered peer. After a restart, the first state that it observes counts as restored
-    /// from disk.
+    /// Creates a tracker for the entered peer. After a restart, the state that the peer has when it begins to run
+    /// counts as restored from disk.
     pub fn new() -> Self {
         Tracker {
             #[cfg(feature = "record")]
@@ -56,11 +56,19 @@ impl Tracker {
     }
 
     #[cfg(feature = "record")]
-    pub(super) fn begin_change(&self) {
+    pub(super) fn begin_change(&self, state: &impl State, caller: &'static Location<'static>) {
         // Writes outside the lock were to other structs with the same field names.
         super::writes::take();
-        if let Some(shadow) = &*self.shadow() {
-            shadow.activity.begin_change();
+        let begin = || {
+            self.shadow().as_ref().map(|shadow| {
+                shadow.activity.begin_change();
+                shadow.sections.begin_next();
+            })
+        };
+        // A program may create its state before it starts its peer. What it has then is not part of this change.
+        if begin().is_none() && is_watched() {
+            self.record(state, caller, false);
+            begin();
         }
     }
 
@@ -70,11 +78,30 @@ impl Tracker {
         #[cfg(feature = "record")]
         if is_watched() {
             state.view(&mut |view| {
-                let start = || Shadow::start(self.peer.clone().or_else(Peer::entered), view, caller);
-                self.shadow().get_or_insert_with(start).update(view, caller, persisted);
+                let mut shadow = self.shadow();
+                if shadow.is_none() {
+                    *shadow = Shadow::start(self.peer.clone().or_else(Peer::entered), view, caller);
+                }
+                let is_running = persisted || !view.is_passive();
+                match &mut *shadow {
+                    Some(shadow) => shadow.update(view, caller, persisted),
+                    None if is_running => warn_of_missing_peer(caller),
+                    None => {}
+                }
             });
         }
     }
+}
+
+#[cfg(feature = "record")]
+#[cold]
+fn warn_of_missing_peer(caller: &Location<'_>) {
+    use std::io::Write as _;
+
+    static ONCE: std::sync::Once = std::sync::Once::new();
+    const REMEDY: &str = "call `start!` or `start_async!` first, or give `raft_state!` the key `me`";
+    // A closed stderr must not fail the program.
+    ONCE.call_once(|| _ = writeln!(std::io::stderr(), "peerscope: {caller}: this Raft state has no peer; {REMEDY}"));
 }
 
 /// Whether the changes are recorded or printed.

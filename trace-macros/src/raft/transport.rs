@@ -3,7 +3,6 @@
 //! In addition to what [`rpc`] records, it links calls to the [declared state](crate::raft_state): a reply counts as
 //! used if the next recorded change makes the caller leader, or moves its indexes for the peer that replied.
 
-use std::ops::RangeInclusive;
 use std::panic::Location;
 use std::sync::Arc;
 
@@ -12,14 +11,14 @@ pub use super::fields::Fields;
 use super::fields::RequestKind;
 use crate::recording::context::peer::{Called, Current, InScope, Peer, PeerId, ScopeRef};
 use crate::recording::context::scope::{self, Scope};
-use crate::tracking::task::reply::{self, Reply};
+use crate::tracking::task::reply::{self, Reply, Source};
 use crate::{event, rpc, rpc_reply, rpc_return, rpc_send, term};
 
 /// Calls an event macro, with the further fields of a message if it has any.
 macro_rules! with_others {
     ($others:expr, $event:ident!($($standard:tt)*)) => {
         match $others {
-            Some(others) => $event!($($standard)*; "fields": others),
+            Some(others) => $event!($($standard)*; fields = others),
             None => $event!($($standard)*),
         }
     };
@@ -27,7 +26,7 @@ macro_rules! with_others {
 
 /// The scope that sent a request, whichever thread sees the reply.
 #[derive(Debug)]
-struct Sender(Option<Arc<Scope>>);
+pub(super) struct Sender(pub(super) Option<Arc<Scope>>);
 
 impl InScope for Sender {
     fn with_scope<R>(&self, run: impl FnOnce(ScopeRef<'_>) -> R) -> R {
@@ -51,8 +50,9 @@ pub struct Request {
     from: Option<PeerId>,
     term: Option<u64>,
     kind: RequestKind,
-    /// The indexes of the entries that it carries.
-    entries: Option<RangeInclusive<u64>>,
+    prev_index: Option<u64>,
+    /// The number of entries that it carries.
+    count: Option<u64>,
     /// The sender's change that was in progress.
     change: Option<(u64, Arc<Activity>)>,
 }
@@ -61,28 +61,35 @@ pub struct Request {
 pub fn send(method: &str, to: PeerId, sent: Fields, caller: &'static Location<'static>) -> (Call, Request) {
     let (peer, method) = (Peer::entered(), if sent.is_pre_vote { "PreVote" } else { method });
     let activity = peer.as_ref().and_then(Activity::of);
-    // A candidate may send before the unlock that records its new term.
-    if let (Some(peer), Some(term), Some(_)) = (&peer, sent.term, &activity)
-        && term == peer.scope().encoded_term()
-        && !method.contains("Pre")
-    {
-        term!(peer.called_from(caller), term);
+    if let (Some(peer), Some(term), Some(_)) = (&peer, sent.term, &activity) {
+        record_term_of_request(peer.called_from(caller), term, method);
     }
     let inner = rpc::call_with(Called::new(Sender(scope::current()), caller), |at, id| {
         with_others!(
             sent.others_of_request(),
-            rpc_send!(at, id, method, to.as_id(), "msg_term": sent.term,
-                "prev_index": sent.prev_index, "prev_term": sent.prev_term, "count": sent.count,
-                "leader_commit": sent.leader_commit, "last_index": sent.last_index, "last_term": sent.last_term)
+            rpc_send!(
+                at,
+                id,
+                method,
+                to.as_id(),
+                msg_term = sent.term,
+                prev_index = sent.prev_index,
+                prev_term = sent.prev_term,
+                count = sent.count,
+                leader_commit = sent.leader_commit,
+                last_index = sent.last_index,
+                last_term = sent.last_term
+            )
         );
     });
     let (id, is_vote) = (inner.id(), method.contains("Vote"));
     let reply = peer.as_ref().zip(sent.term).map(|(peer, request_term)| Reply {
-        rpc: id.into(),
+        source: Source::Call(id.into()),
         caller: peer.scope().number(),
         from: to,
         request_term,
         is_vote,
+        lingers: false,
     });
     let change = activity.and_then(|activity| Some((activity.change()?, activity)));
     let kind = match sent.prev_index {
@@ -90,12 +97,17 @@ pub fn send(method: &str, to: PeerId, sent: Fields, caller: &'static Location<'s
         Some(_) => RequestKind::Append,
         None => RequestKind::Other,
     };
-    let entries = sent.prev_index.zip(sent.count.filter(|count| *count > 0));
-    let entries = entries.map(|(prev, count)| prev.saturating_add(1)..=prev.saturating_add(count));
-    (
-        Call { inner, reply, kind },
-        Request { id, method: method.into(), from: peer.map(|peer| peer.id()), term: sent.term, kind, entries, change },
-    )
+    let Fields { term, prev_index, count, .. } = sent;
+    let from = peer.map(|peer| peer.id());
+    (Call { inner, reply, kind }, Request { id, method: method.into(), from, term, kind, prev_index, count, change })
+}
+
+/// Records the term of a request if it is the peer's next: a candidate may send before the unlock that records that.
+pub(super) fn record_term_of_request(at: Called<&Peer>, term: u64, method: &str) {
+    let is_next = at.with_scope(|scope| scope.scope().encoded_term()) == term;
+    if is_next && !method.to_lowercase().contains("pre") {
+        term!(at, term);
+    }
 }
 
 impl Call {
@@ -105,7 +117,7 @@ impl Call {
         self.inner.returned_with(|at, id| {
             with_others!(
                 got.others_of_reply(),
-                rpc_return!(at, id, "ok", "msg_term": got.term, "granted": got.granted, "success": got.success)
+                rpc_return!(at, id, "ok", msg_term = got.term, granted = got.granted, success = got.success)
             );
         });
         if let Some(reply) = self.reply {
@@ -134,14 +146,12 @@ impl Request {
     /// Records that the entered peer starts its handler.
     pub fn received(&self, line: &'static Location<'static>) {
         let (at, from) = (Current.called_from(line), self.from.as_ref().map(PeerId::as_id));
-        event!(at, RpcRecv { "rpc": self.id, "method": self.method.as_str(), "from": from, "msg_term": self.term });
+        event!(at, RpcRecv, rpc = self.id, method = self.method.as_str(), from = from, msg_term = self.term);
         if let (Some(from), Some(term)) = (&self.from, self.term)
             && let Some(activity) = Peer::entered().as_ref().and_then(Activity::of)
         {
             activity.add_request(from.clone(), term);
-            if let Some(entries) = &self.entries {
-                activity.begin_append(self.id.into(), entries.clone());
-            }
+            activity.begin_append(self.id.into(), self.prev_index, self.count);
         }
     }
 
@@ -150,19 +160,19 @@ impl Request {
         let (at, sent) = (Current.called_from(line), sent.reply_to(self.kind));
         with_others!(
             sent.others_of_reply(),
-            rpc_reply!(at, self.id, "msg_term": sent.term, "granted": sent.granted, "success": sent.success)
+            rpc_reply!(at, self.id, msg_term = sent.term, granted = sent.granted, success = sent.success)
         );
         self.finish();
     }
 
     /// Records that the handler returns an error to the caller.
     pub fn failed(&self, line: &'static Location<'static>) {
-        rpc_reply!(Current.called_from(line), self.id, "outcome": "error");
+        rpc_reply!(Current.called_from(line), self.id, outcome = "error");
         self.finish();
     }
 
     fn finish(&self) {
-        if let Some(activity) = self.entries.as_ref().and_then(|_| Activity::of(&Peer::entered()?)) {
+        if let (Some(1..), Some(activity)) = (self.count, Peer::entered().as_ref().and_then(Activity::of)) {
             activity.end_append(self.id.into());
         }
     }

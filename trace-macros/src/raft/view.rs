@@ -9,6 +9,7 @@ use std::ops::Index;
 
 use peerscope_format::value::Id;
 
+use super::indexes::Indexes;
 use crate::recording::arg::newtype::{AsOptionalId, OfId, Reading, Reads, Takes};
 use crate::recording::context::peer::{PeerId, TermArg};
 use crate::rpc::content::Message;
@@ -18,6 +19,10 @@ use crate::rpc::content::Message;
 pub trait State {
     #[doc(hidden)]
     fn view(&self, visit: &mut dyn FnMut(&View<'_>));
+
+    /// As `view`, with only the keys `me`, `peers` and `term`.
+    #[doc(hidden)]
+    fn __identity(&self, visit: &mut dyn FnMut(&View<'_>));
 
     /// Identifies the struct, also through references to it.
     #[doc(hidden)]
@@ -29,6 +34,7 @@ pub trait State {
 macro_rules! references {
     ($($type:ty),*) => { $(impl<T: State + ?Sized> State for $type {
         fn view(&self, visit: &mut dyn FnMut(&View<'_>)) { T::view(self, visit) }
+        fn __identity(&self, visit: &mut dyn FnMut(&View<'_>)) { T::__identity(self, visit) }
         fn __address(&self) -> usize { T::__address(self) }
     })* };
 }
@@ -49,8 +55,8 @@ pub fn entry(term: impl TermArg, command: &(impl Hash + ?Sized)) -> Entry {
 pub struct Command<'a, T: ?Sized>(pub &'a T);
 
 impl<'a, T: Hash + ?Sized> Command<'a, T> {
-    /// Method resolution prefers this to [`NoHash::choose`].
-    pub fn choose(self) -> Self {
+    /// Method resolution prefers this to [`NoHash::peerscope_choose`].
+    pub fn peerscope_choose(self) -> Self {
         self
     }
 
@@ -63,14 +69,24 @@ impl<'a, T: Hash + ?Sized> Command<'a, T> {
 /// The fallback for a command without `Hash`.
 pub trait NoHash<'a, T: ?Sized> {
     /// Returns the command as a message.
-    fn choose(self) -> Message<'a, T>;
+    fn peerscope_choose(self) -> Message<'a, T>;
 }
 
 impl<'a, T: ?Sized> NoHash<'a, T> for Command<'a, T> {
-    fn choose(self) -> Message<'a, T> {
+    fn peerscope_choose(self) -> Message<'a, T> {
         Message(self.0)
     }
 }
+
+/// A representation of the role. It words the compiler's error.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be recorded as a role",
+    label = "derive `Debug` for it, or write `role_of!(r.role, Role::{{Follower, Candidate, Leader}})`"
+)]
+pub trait Role: Debug {}
+
+#[diagnostic::do_not_recommend]
+impl<T: Debug> Role for T {}
 
 /// A representation of `votedFor`.
 pub trait Vote {
@@ -111,11 +127,6 @@ impl Reads<true> for AsVote {
     }
 }
 
-/// Reads all of `indexes`, or none.
-pub fn numbers<T, N: TermArg>(indexes: &[T], read: impl Fn(&T) -> Option<N>) -> Option<Vec<u64>> {
-    indexes.iter().map(|index| read(index).map(TermArg::number)).collect()
-}
-
 /// The term of an entry. If it cannot be read, that has been reported, and it counts as 0, which no leader has.
 pub fn or_zero(term: Option<impl TermArg>) -> u64 {
     term.map_or(0, TermArg::number)
@@ -139,29 +150,25 @@ pub struct View<'a> {
     pub(super) snapshot_term: Option<u64>,
     pub(super) commit: Option<u64>,
     pub(super) applied: u64,
-    pub(super) next: Vec<u64>,
-    pub(super) matched: Vec<u64>,
+    pub(super) next: Indexes,
+    pub(super) matched: Indexes,
 }
 
 #[allow(missing_docs, reason = "documented as the keys of `raft_state!`")]
 impl<'a> View<'a> {
-    pub fn me(self, me: &(impl Clone + Into<PeerId>)) -> Self {
-        View { me: Some(me.clone().into()), ..self }
+    pub fn me(self, me: PeerId) -> Self {
+        View { me: Some(me), ..self }
     }
 
-    pub fn peers(self, peers: &'a (impl Clone + IntoIterator<Item: Into<PeerId>>)) -> Self {
-        self.peers_with(peers, Into::into)
-    }
-
-    pub fn peers_with<P: Clone + IntoIterator>(self, peers: &'a P, read: impl Fn(P::Item) -> PeerId + 'a) -> Self {
+    pub fn peers<P: Clone + IntoIterator>(self, peers: &'a P, read: impl Fn(P::Item) -> PeerId + 'a) -> Self {
         View { peers: Some(Box::new(move || peers.clone().into_iter().map(&read).collect())), ..self }
     }
 
-    pub fn term(self, term: &impl TermArg) -> Self {
+    pub fn term(self, term: impl TermArg) -> Self {
         View { term: term.number(), ..self }
     }
 
-    pub fn role(self, role: &impl Debug) -> Self {
+    pub fn role(self, role: &impl Role) -> Self {
         let mut name = FirstWord(String::new());
         // The error only stops formatting before a variant's fields.
         let _ = write!(name, "{role:?}");
@@ -174,8 +181,8 @@ impl<'a> View<'a> {
         View { role: Some(name), is_follower, ..self }
     }
 
-    pub fn vote(self, vote: &impl Vote) -> Self {
-        View { vote: Some(vote.candidate()), ..self }
+    pub fn vote(self, vote: Option<PeerId>) -> Self {
+        View { vote: Some(vote), ..self }
     }
 
     pub fn log<L: Index<usize> + ?Sized>(self, log: &'a L, read: impl Fn(&L::Output) -> Entry + 'a) -> Self
@@ -185,32 +192,38 @@ impl<'a> View<'a> {
         View { length: log.into_iter().len() as u64, log: Some(Box::new(move |at| read(&log[at]))), ..self }
     }
 
-    pub fn first_index(self, index: &impl TermArg) -> Self {
+    pub fn first_index(self, index: impl TermArg) -> Self {
         View { first_index: Some(index.number()), ..self }
     }
 
-    pub fn snapshot(self, index: &impl TermArg) -> Self {
+    pub fn snapshot(self, index: impl TermArg) -> Self {
         View { snapshot: index.number(), ..self }
     }
 
-    pub fn snapshot_term(self, term: &impl TermArg) -> Self {
+    pub fn snapshot_term(self, term: impl TermArg) -> Self {
         View { snapshot_term: Some(term.number()), ..self }
     }
 
-    pub fn commit(self, index: &impl TermArg) -> Self {
+    pub fn commit(self, index: impl TermArg) -> Self {
         View { commit: Some(index.number()), ..self }
     }
 
-    pub fn applied(self, index: &impl TermArg) -> Self {
+    pub fn applied(self, index: impl TermArg) -> Self {
         View { applied: index.number(), ..self }
     }
 
-    pub fn next(self, indexes: &[impl TermArg]) -> Self {
-        View { next: indexes.iter().map(|index| index.number()).collect(), ..self }
+    pub fn next(self, next: Indexes) -> Self {
+        View { next, ..self }
     }
 
-    pub fn matched(self, indexes: &[impl TermArg]) -> Self {
-        View { matched: indexes.iter().map(|index| index.number()).collect(), ..self }
+    pub fn matched(self, matched: Indexes) -> Self {
+        View { matched, ..self }
+    }
+
+    /// Whether the peer only waits for messages. A role that is unknown or undeclared counts as such.
+    #[cfg(feature = "record")]
+    pub(super) fn is_passive(&self) -> bool {
+        !matches!(self.role.as_deref(), Some("precandidate" | "candidate" | "leader"))
     }
 
     fn first(&self) -> u64 {

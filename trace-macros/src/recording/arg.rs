@@ -8,6 +8,7 @@ pub(crate) mod debug_text;
 pub(crate) mod decoded;
 mod named;
 pub mod newtype;
+mod once;
 mod prepared;
 pub(crate) mod role;
 pub(crate) mod shorten;
@@ -17,7 +18,8 @@ use peerscope_format::shape::{Encoding, Field};
 use peerscope_format::value::{Id, Value};
 use peerscope_format::varint::{self, Sink, put_u64, zigzag};
 
-pub use self::named::{FormattedArg, Named, Typed, TypedArg};
+pub use self::named::{FormattedArg, Named, Owned, Typed, TypedArg};
+pub use self::once::{FormatsOnce, ToArg};
 pub use self::prepared::{EntryList, Formatted, Shown, Values, in_pieces};
 pub use self::text_id::TextId;
 

@@ -6,11 +6,13 @@ pub(crate) mod belongings;
 pub(crate) mod harness;
 pub(crate) mod hosted;
 pub(crate) mod in_peer;
+pub(crate) mod named;
 pub(crate) mod observed;
 pub(crate) mod peer;
 pub(crate) mod scope;
+#[cfg(feature = "record")]
+pub(crate) mod section;
 pub(crate) mod task;
 pub(crate) mod test_scope;
 #[cfg(feature = "record")]
 pub(crate) mod unscoped;
-pub(crate) mod word;

@@ -8,19 +8,30 @@ use crate::recording::context::belongings;
 use crate::recording::context::peer::{InScope, TermArg};
 use crate::recording::context::scope::Scope;
 use crate::recording::printer::printer;
-use crate::recording::recorder::{Recorder, recorder};
+use crate::recording::recorder::{Recorder, is_recording, recorder};
 use crate::recording::site::Site;
 
 /// Records an event of `site` and attributes it to `peer`.
 #[inline]
 pub fn emit<A: Args>(site: &'static Site, peer: &impl InScope, args: A) {
     emit_by(site, peer, &args, Site::record);
+    // A declared Raft state needs this to tell a peer's first step from the reading of its disk.
+    let note = match site.kind() {
+        Kind::MsgRecv | Kind::RpcRecv => Scope::note_received,
+        Kind::MsgSend | Kind::RpcSend | Kind::RpcReply => Scope::note_sent,
+        _ => return,
+    };
+    if is_recording() {
+        peer.with_scope(|scope| note(scope.scope()));
+    }
 }
 
 /// As [`emit`], for a line of [`dprintf!`](crate::dprintf).
 #[inline]
 pub fn emit_line<A: Args>(site: &'static Site, peer: &impl InScope, args: A) {
-    emit_by(site, peer, &args, Site::record_line);
+    emit_by(site, peer, &args, |site, recorder, scope, args| {
+        site.record_line(recorder, scope, peer.exact_term(), args)
+    });
 }
 
 #[inline(always)]

@@ -7,7 +7,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::panic::{self, PanicHookInfo};
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use peerscope_format::print::Columns;
 
@@ -85,10 +85,10 @@ pub(crate) fn thread_scopes() -> MutexGuard<'static, ThreadScopes> {
     OPEN.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Peers that are known only from the fields of `tracing` spans.
-pub(crate) type SpanPeers = BTreeMap<String, Weak<Scope>>;
+/// Peers that are known only from the ids that lines and `tracing` spans give.
+pub(crate) type NamedPeers = BTreeMap<String, Arc<Scope>>;
 
-pub(crate) fn span_peers() -> MutexGuard<'static, SpanPeers> {
-    static KNOWN: Mutex<SpanPeers> = Mutex::new(BTreeMap::new());
+pub(crate) fn named_peers() -> MutexGuard<'static, NamedPeers> {
+    static KNOWN: Mutex<NamedPeers> = Mutex::new(BTreeMap::new());
     KNOWN.lock().unwrap_or_else(PoisonError::into_inner)
 }

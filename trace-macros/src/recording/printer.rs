@@ -3,6 +3,7 @@
 //! A line is first composed as a [`Text`], which runs the user's `Display` and `Debug` implementations. No lock is held
 //! at that time, so those may panic or print lines of their own.
 
+mod silence;
 mod terminal;
 mod text;
 
@@ -17,27 +18,28 @@ use peerscope_format::print::{self, Columns, Line, Seconds};
 use peerscope_format::value::{Value, ValueRef};
 use peerscope_format::vocabulary::Kind;
 
+use self::silence::Silence;
 pub(crate) use self::text::Text;
-use crate::recording::arg::Args;
 use crate::recording::arg::decoded::Decoded;
+use crate::recording::arg::{Args, ToArg};
 use crate::recording::context::peer::{InScope, PeerId};
 use crate::recording::context::scope::{self, Scope};
 use crate::recording::globals;
 use crate::recording::site::Site;
 
 /// The environment variable that prints a program's lines on its stderr; see [`print_log`].
-pub const LOG_VARIABLE: &str = "PEERSCOPE_LOG";
+pub(crate) const LOG_VARIABLE: &str = "PEERSCOPE_LOG";
 
 /// Prints the program's lines on stderr from now on, each with its time, peer, term, level and topic.
 ///
 /// It prints the lines of [`dprintf!`](crate::dprintf) and those that Peerscope's layer or bridges take in, as well as
-/// changes of role, restarts, stops and panics. It needs no subscriber and no trace. `cargo test` captures the output.
+/// changes of role, restarts, stops, violated invariants and panics. It needs no subscriber and no trace. `cargo test` captures the output.
 ///
 /// `options` is a list with commas. It may have the word `columns`, for a column for each peer, and the parts of a
 /// [filter](crate::Builder::filter). If the filter names a topic such as `vote` or `rpc`, the events of that topic are
-/// printed too. `""` and `"1"` give the defaults; `"0"` and `"off"` print nothing.
+/// printed too. `""`, `"1"` and `"on"` give the defaults; `"0"` and `"off"` print nothing.
 ///
-/// The environment variable [`LOG_VARIABLE`] overrides `options`, and also works without this call. Only the first call
+/// The environment variable `PEERSCOPE_LOG` overrides `options`, and also works without this call. Only the first call
 /// has an effect, so each test can make it. Without the feature `record`, nothing is printed.
 ///
 /// ```
@@ -48,8 +50,26 @@ pub const LOG_VARIABLE: &str = "PEERSCOPE_LOG";
 /// ```
 pub fn print_log(options: &str) {
     if cfg!(feature = "record") {
-        let (source, options) = from_environment().map_or(("print_log", options.to_owned()), |it| (LOG_VARIABLE, it));
-        start(source, &options);
+        match from_environment() {
+            Some(options) => start(Source::Variable, &options),
+            None => start(Source::Call, options),
+        }
+    }
+}
+
+/// Where the printer's options come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    Variable,
+    Call,
+}
+
+impl Source {
+    fn name(self) -> &'static str {
+        match self {
+            Source::Variable => LOG_VARIABLE,
+            Source::Call => "print_log",
+        }
     }
 }
 
@@ -57,8 +77,10 @@ pub fn print_log(options: &str) {
 pub(crate) struct Printer {
     filter: Filter,
     has_columns: bool,
+    wraps: bool,
     has_color: bool,
     start: Instant,
+    silence: Silence,
 }
 
 /// It holds `None` if the options turn printing off.
@@ -66,7 +88,7 @@ static PRINTER: OnceLock<Option<Printer>> = OnceLock::new();
 /// Whether it is known that nothing is printed. A call site checks only this.
 static IS_OFF: AtomicBool = AtomicBool::new(false);
 
-/// Returns the printer, if lines are printed. The first call starts it if [`LOG_VARIABLE`] is set.
+/// Returns the printer, if lines are printed. The first call starts it if `PEERSCOPE_LOG` is set.
 #[inline(always)]
 pub(crate) fn printer() -> Option<&'static Printer> {
     if may_print() { decide() } else { None }
@@ -93,7 +115,7 @@ fn decide() -> Option<&'static Printer> {
     if PRINTER.get().is_none()
         && let Some(options) = from_environment()
     {
-        start(LOG_VARIABLE, &options);
+        start(Source::Variable, &options);
     }
     if started().is_none() {
         // Set the flag and then look again, because another thread may be calling `print_log`.
@@ -103,8 +125,8 @@ fn decide() -> Option<&'static Printer> {
     started()
 }
 
-/// Starts the printer, unless that is decided already. `source` names the origin of `options` in a warning.
-fn start(source: &str, options: &str) {
+/// Starts the printer, unless that is decided already.
+fn start(source: Source, options: &str) {
     let (printer, troubles) = Printer::parse(options);
     let is_on = printer.is_some();
     let is_first = PRINTER.set(printer).is_ok();
@@ -115,7 +137,14 @@ fn start(source: &str, options: &str) {
         return;
     }
     for trouble in troubles {
-        terminal::write(&format!("peerscope: {source}: {}\n", peerscope_format::escape::escape(&trouble)));
+        terminal::write(&format!("peerscope: {}: {}\n", source.name(), peerscope_format::escape::escape(&trouble)));
+    }
+    // A call is part of the program, and may well select lines that most runs lack.
+    if source == Source::Variable
+        && let Some(printer) = started()
+    {
+        printer.silence.watch();
+        silence::at_exit(explain_silence);
     }
     globals::ask_layer_again();
     globals::wrap_panic_hook(|panic, before| {
@@ -124,23 +153,44 @@ fn start(source: &str, options: &str) {
     });
 }
 
+extern "C" fn explain_silence() {
+    if let Some(printer) = started() {
+        printer.silence.explain();
+    }
+}
+
 impl Printer {
     /// Returns `None` if `options` turn printing off. Also returns a message for each invalid part.
     fn parse(options: &str) -> (Option<Printer>, Vec<String>) {
-        if !matches!(options.trim(), "0" | "false" | "off") {
-            let parts = || options.split(',').map(str::trim);
-            let of_filter: Vec<&str> = parts().filter(|part| !matches!(*part, "1" | "true" | "columns")).collect();
-            let (filter, troubles) = Filter::parse(&of_filter.join(","));
-            let has_columns = parts().any(|part| part == "columns");
-            let printer = Printer { filter, has_columns, has_color: terminal::has_color(), start: Instant::now() };
-            return (Some(printer), troubles);
+        if matches!(options.trim(), "0" | "false" | "no" | "off") {
+            return (None, Vec::new());
         }
-        (None, Vec::new())
+        let parts = || options.split(',').map(str::trim);
+        let is_switch = |part: &str| matches!(part, "1" | "true" | "yes" | "on" | "columns" | "wrap");
+        let of_filter: Vec<&str> = parts().filter(|part| !is_switch(part)).collect();
+        let (filter, troubles) = Filter::parse(&of_filter.join(","));
+        let printer = Printer {
+            filter,
+            has_columns: parts().any(|part| part == "columns" || part == "wrap"),
+            wraps: parts().any(|part| part == "wrap"),
+            has_color: terminal::has_color(),
+            start: Instant::now(),
+            silence: Silence::new(options),
+        };
+        (Some(printer), troubles)
     }
 
     /// Whether a line of this topic and level is printed for any peer.
     pub(crate) fn may_want(&self, topic: &str, level: Level) -> bool {
-        self.filter.wanted(topic, level) != Wanted::Never
+        self.note_choice(topic, self.filter.wanted(topic, level) != Wanted::Never)
+    }
+
+    /// Returns `is_wanted`, and remembers the topic otherwise.
+    fn note_choice(&self, topic: &str, is_wanted: bool) -> bool {
+        if !is_wanted {
+            self.silence.pass_over(topic, self.start);
+        }
+        is_wanted
     }
 
     /// Whether events of this kind are printed for any peer.
@@ -148,19 +198,22 @@ impl Printer {
         self.may_want_event(kind, kind.topic(), Level::of(kind))
     }
 
-    /// Events other than roles would bury the user's own lines, so the filter must name their topic.
+    /// Most events would bury the user's own lines, so the filter must name their topic.
     pub(crate) fn may_want_event(&self, kind: Kind, topic: &str, level: Level) -> bool {
-        (kind == Kind::Role || self.filter.names_topic(topic)) && self.may_want(topic, level)
+        let is_violation = kind == Kind::Invariant && level == Level::Warn;
+        let is_eligible = kind == Kind::Role || is_violation || self.filter.names_topic(topic);
+        self.note_choice(topic, is_eligible) && self.may_want(topic, level)
     }
 
     /// Whether a line of this topic and level is printed in `scope`.
     pub(crate) fn wants(&self, topic: &str, level: Level, scope: &Scope) -> bool {
-        self.filter.wants(topic, level, scope.peer.as_ref())
+        self.note_choice(topic, self.filter.wants(topic, level, scope.peer.as_ref()))
     }
 
     /// Prints a line, if the filter selects it.
     pub(crate) fn line(&self, scope: &Scope, topic: &str, level: Level, text: &Text) {
         if self.wants(topic, level, scope) {
+            self.silence.end();
             self.print(scope, Some(topic), level, text);
         }
     }
@@ -185,6 +238,7 @@ impl Printer {
     /// Prints a word such as `leader` or `killed`, without a topic.
     pub(crate) fn change(&self, scope: &Scope, kind: Kind, word: &str) {
         if self.wants(kind.topic(), Level::of(kind), scope) {
+            self.silence.end();
             self.print(scope, None, Level::of(kind), &Text::new(format_args!("{word}")));
         }
     }
@@ -195,6 +249,7 @@ impl Printer {
         let line = Line {
             peer: peer.as_deref(),
             term,
+            next_term: None,
             is_term_guessed: false,
             topic,
             level: Some(level),
@@ -212,16 +267,30 @@ impl Printer {
 
     /// Each test has its own columns, because its output is captured apart from that of others.
     fn with_columns(&self, scope: &Scope, run: impl FnOnce(&mut Columns)) {
-        let new = || Columns::new(Seconds::HEADING, terminal::width(), self.has_color);
+        let new = || terminal::columns(self.wraps, self.has_color);
         run(globals::columns().entry(scope.test.clone()).or_insert_with(new));
     }
 }
 
-/// Prints a line of [`dprintf!`](crate::dprintf). `values` are those that `message` does not show, and its `term`.
+/// Returns the term that the value of a line's `{term}` states.
+pub fn term_in(value: &(impl ToArg + ?Sized)) -> Option<u64> {
+    let mut term = None;
+    Decoded::of(&(value.to_arg(),)).each(|_, value| term = print::term_of(value));
+    term
+}
+
+/// Prints a line of [`dprintf!`](crate::dprintf) that may state its `term`. `values` are those that `message` does not show.
 #[cold]
-pub fn print_line<A: Args>(site: &Site, peer: &impl InScope, message: fmt::Arguments<'_>, names: &[&str], values: A) {
+pub fn print_line<A: Args>(
+    site: &Site,
+    peer: &impl InScope,
+    term: Option<u64>,
+    message: fmt::Arguments<'_>,
+    names: &[&str],
+    values: A,
+) {
     let Some(printer) = started() else { return };
-    let mut text = Text::new(message);
+    let mut text = Text::new(message).with_term(term);
     Decoded::of(&values).each(|place, value| text.field(names[place], value));
     if let Some(spans) = globals::span_fields() {
         text.span_fields(&spans, |name| site.names().contains(&name));
@@ -249,6 +318,7 @@ fn print_decoded(site: &Site, scope: &Scope, values: &Decoded) {
     // Many programs become followers again at each heartbeat.
     let is_repeated = is_role && !scope.note_printed_role(text.as_str());
     if !is_repeated && printer.wants(site.topic(), site.level(), scope) {
+        printer.silence.end();
         printer.print(scope, None, site.level(), &text);
     }
 }

@@ -49,7 +49,7 @@ pub(crate) use self::os::simulator::end_simulated_delays;
 pub(crate) use self::os::{has_threads_at_most, monotonic_ns};
 #[cfg(feature = "tracing")]
 pub(crate) use self::reserved::Reserved;
-pub use self::settings::{LIMIT_VARIABLE, RING_VARIABLE, RUN_VARIABLE, TRACE_VARIABLE};
+use self::settings::{LIMIT_VARIABLE, RING_VARIABLE, TRACE_VARIABLE};
 use self::settings::{Place, program};
 use self::slots::{Objects, Slots};
 pub(crate) use self::slots::{Pin, Slot, TaskSlot};
@@ -66,10 +66,10 @@ use crate::recording::arg::{Layout, MAX_TEXT, TextId};
 use crate::recording::site::{Keeping, Site};
 
 /// The default of [`Builder::size_limit`], in bytes.
-pub const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
+pub(crate) const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
 
 /// The environment variable that selects the events to record; see [`Builder::filter`].
-pub const FILTER_VARIABLE: &str = "PEERSCOPE";
+pub(crate) const FILTER_VARIABLE: &str = "PEERSCOPE";
 
 pub(crate) struct Recorder {
     clock: RecorderClock,
@@ -107,7 +107,7 @@ const OFF: u8 = 1;
 const ON: u8 = 2;
 
 /// Returns whether events are being recorded. Unless [`Builder::start`] was called, the first call starts recording if
-/// [`TRACE_VARIABLE`] is set.
+/// `PEERSCOPE_TRACE` is set.
 #[inline]
 pub fn is_recording() -> bool {
     match STATE.now.load(Ordering::Relaxed) {
@@ -244,7 +244,7 @@ impl Builder {
     /// A full trace still takes the starts, stops and roles of peers, panics, the ends of failed tasks and tests,
     /// violated invariants and the end of the process. They may add up to 512 KiB to the file.
     ///
-    /// The environment variable [`LIMIT_VARIABLE`] overrides this, with a value such as `64MiB`.
+    /// The environment variable `PEERSCOPE_LIMIT` overrides this, with a value such as `64MiB`.
     pub fn size_limit(mut self, bytes: u64) -> Self {
         self.size_limit = bytes;
         self
@@ -259,7 +259,7 @@ impl Builder {
     /// lifetime: their names are kept until such declarations fill a quarter of `bytes`, and later ones are overwritten
     /// like other events.
     ///
-    /// The environment variable [`RING_VARIABLE`] overrides this, with a value such as `64MiB`.
+    /// The environment variable `PEERSCOPE_RING` overrides this, with a value such as `64MiB`.
     pub fn ring(mut self, bytes: u64) -> Self {
         self.ring = Some(bytes);
         self
@@ -275,7 +275,7 @@ impl Builder {
     ///
     /// Each comma-separated part is a default level, a topic (`vote`, `lock`, `raft::log`) or a peer (`peer.2`), the
     /// last two with an optional `=LEVEL`. See [`peerscope_format::filter`] for the full syntax. The environment
-    /// variable [`FILTER_VARIABLE`] overrides this without a rebuild. Invalid parts are reported on stderr and ignored.
+    /// variable `PEERSCOPE` overrides this without a rebuild. Invalid parts are reported on stderr and ignored.
     ///
     /// A filtered call site costs about as much as it does with recording off. The trace stores the filter, and
     /// `peerscope check` never reports a detector as clean if its events were filtered out.
@@ -447,6 +447,11 @@ impl Recorder {
     /// Returns the current time, in the trace's ticks.
     pub(crate) fn now(&self) -> u64 {
         self.clock.ticks()
+    }
+
+    /// Returns the time since the start of the trace.
+    pub(crate) fn now_ns(&self) -> u64 {
+        self.clock.elapsed_ns()
     }
 
     /// Counts an event that could not be recorded.

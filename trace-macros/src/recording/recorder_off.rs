@@ -16,25 +16,6 @@ use crate::recording::arg::Layout;
 use crate::recording::context::scope::Scope;
 use crate::recording::site::{Keeping, Pinning, Site};
 
-/// The default of [`Builder::size_limit`], in bytes.
-pub const DEFAULT_SIZE_LIMIT: u64 = 1 << 30;
-
-/// The environment variable that names the trace file. It is ignored without the `record` feature.
-pub const TRACE_VARIABLE: &str = "PEERSCOPE_TRACE";
-
-/// The environment variable that selects the events to record. It is ignored without the `record` feature.
-pub const FILTER_VARIABLE: &str = "PEERSCOPE";
-
-/// The environment variable that sets how many bytes of recent events are kept. It is ignored without the `record`
-/// feature.
-pub const RING_VARIABLE: &str = "PEERSCOPE_RING";
-
-/// The environment variable that limits the size of the trace. It is ignored without the `record` feature.
-pub const LIMIT_VARIABLE: &str = "PEERSCOPE_LIMIT";
-
-/// The environment variable that identifies the processes of one run. It is ignored without the `record` feature.
-pub const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
-
 /// Uninhabited, because this build has no recorder.
 pub(crate) enum Recorder {}
 

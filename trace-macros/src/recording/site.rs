@@ -10,8 +10,10 @@ use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use peerscope_format::filter::{Level, PANIC_TOPIC, Wanted, is_always_recorded};
+use peerscope_format::print::EXACT_TERM_FIELD;
 use peerscope_format::shape::{Encoding, Field, Shape};
 use peerscope_format::value::Value;
+use peerscope_format::varint;
 use peerscope_format::vocabulary::{Kind, Waiting};
 use peerscope_format::wire::FIRST_SHAPE;
 use peerscope_format::wire::slot::state_pin;
@@ -60,7 +62,7 @@ pub(crate) enum Pinning {
     Releases,
     /// An event that may occur while an RPC is outstanding, such as a log line.
     Talks,
-    /// An event that the task did not perform itself, and that leaves its slot unchanged.
+    /// An event that does not show that the task has continued, and that leaves its slot unchanged.
     Keeps,
     /// Any other event. It ends the task's waits.
     Ends,
@@ -256,6 +258,15 @@ impl Site {
         site
     }
 
+    /// The site of a log line about `topic`, with the field `msg` and extra ones.
+    #[cfg(feature = "scenario")]
+    pub(crate) const fn note(topic: &'static str, names: &'static [&'static str]) -> Self {
+        let mut site = Site::extended_by(names.len() - 1, Kind::Log, names);
+        site.topic = Some(topic);
+        site.level = "info";
+        site
+    }
+
     /// The same site for events whose `fixed` fields always have these values.
     ///
     /// # Panics
@@ -304,29 +315,54 @@ impl Site {
 
     /// As [`Site::record`], inlined, for a log line that may be in a tight loop.
     #[inline]
-    pub(crate) fn record_line<A: Args>(&'static self, recorder: &Recorder, scope: &Scope, args: &A) {
+    pub(crate) fn record_line<A: Args>(
+        &'static self,
+        recorder: &Recorder,
+        scope: &Scope,
+        exact_term: Option<u64>,
+        args: &A,
+    ) {
         let Some(shape) = self.shape_id::<A, false>(recorder, Some(scope)) else { return };
-        if globals::has_seen_spans() {
-            return self.record_line_in_spans(recorder, scope, args);
+        if exact_term.is_some() || globals::has_seen_spans() {
+            return self.record_extended_line(recorder, scope, exact_term, args);
         }
         append_here(recorder, scope, Form { shape, pinning: self.pinning }, args.max_len(), |out| args.put(out));
     }
 
-    /// As [`Site::record_line`], with the fields of the spans that the thread is in.
+    /// As [`Site::record_line`], with its exact term and the fields of the spans that the thread is in.
     #[cold]
     #[inline(never)]
-    fn record_line_in_spans<A: Args>(&'static self, recorder: &Recorder, scope: &Scope, args: &A) {
-        let Some(spans) = globals::span_fields() else { return self.record(recorder, scope, args) };
-        let mut values = Vec::new();
+    fn record_extended_line<A: Args>(
+        &'static self,
+        recorder: &Recorder,
+        scope: &Scope,
+        exact_term: Option<u64>,
+        args: &A,
+    ) {
+        let spans = globals::span_fields();
+        if spans.is_none() && exact_term.is_none() {
+            return self.record(recorder, scope, args);
+        }
+        let mut values = Vec::with_capacity(varint::MAX_LEN + args.max_len());
+        if let Some(term) = exact_term {
+            varint::put_u64(&mut values, term);
+        }
         args.put(&mut values);
         let line = BareLine {
             key: std::ptr::from_ref(self) as usize,
-            signature: A::SIGNATURE,
+            signature: A::SIGNATURE ^ u64::from(exact_term.is_some()),
             values,
-            shape: &|| self.shape(A::LAYOUTS, false),
+            shape: &|| self.shape_of_line(A::LAYOUTS, exact_term.is_some()),
             is_own: &|name| self.names.contains(&name),
         };
-        spans.record(recorder, scope, line);
+        spans.unwrap_or_default().record(recorder, scope, line);
+    }
+
+    /// The exact term comes first, because the fields of spans are appended.
+    fn shape_of_line(&self, layouts: &[Layout], has_exact_term: bool) -> Shape {
+        let shape = self.shape(layouts, false);
+        let term = has_exact_term.then(|| Field { name: EXACT_TERM_FIELD.into(), encoding: Encoding::U64 });
+        Shape { fields: term.into_iter().chain(shape.fields).collect(), ..shape }
     }
 
     /// Records an event of this site that `caller` caused.
@@ -502,6 +538,7 @@ impl Site {
         Some(id | by_peer)
     }
 
+    #[inline]
     pub(crate) fn kind(&self) -> Kind {
         self.kind
     }

@@ -1,10 +1,11 @@
-//! Records a message by its content, for [`sent!`](crate::sent) and [`received!`](crate::received).
+//! Reads the content of a message, for [`call!`](crate::call), [`sent!`](crate::sent) and their counterparts.
 //!
 //! A message with `Serialize` or `Debug` first becomes a text in the syntax of `Debug`. Its digest, its name and its
 //! Raft fields are read from that text. The macros choose the trait by autoref specialization: method resolution takes
 //! the implementation of [`Describe`] with the most references whose bounds hold.
 
 mod digest;
+mod returned;
 #[cfg(feature = "serde")]
 mod serialized;
 mod summary;
@@ -14,14 +15,12 @@ use std::borrow::Cow;
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
-use std::panic::Location;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use self::summary::{Fields, Summary};
-use crate::__event;
+pub use self::returned::{Opened, Returned};
+pub(crate) use self::summary::{Fields, Request, Summary};
 use crate::recording::arg::newtype::text;
-use crate::recording::context::peer::{Called, InScope, PeerId};
 
 /// The argument of a macro.
 #[derive(Debug)]
@@ -39,7 +38,7 @@ impl<T: ?Sized + ToOwned> Pointer for Cow<'_, T> {}
 
 impl<'a, P: Pointer> Message<'a, P> {
     /// Follows the pointer, which may lack a trait of its target: `Box<Vec<u8>>` is not `AsRef<[u8]>`.
-    pub fn follow(self) -> Message<'a, P::Target> {
+    pub fn peerscope_follow(self) -> Message<'a, P::Target> {
         Message(&**self.0)
     }
 }
@@ -47,7 +46,7 @@ impl<'a, P: Pointer> Message<'a, P> {
 /// The fallback for a message that is no pointer.
 pub trait NoPointer: Sized {
     /// Returns the message.
-    fn follow(self) -> Self {
+    fn peerscope_follow(self) -> Self {
         self
     }
 }
@@ -57,8 +56,8 @@ impl<T: ?Sized> NoPointer for Message<'_, T> {}
 /// What an event says about a message.
 #[derive(Debug)]
 pub struct Content {
-    digest: u64,
-    summary: Summary,
+    pub(crate) digest: u64,
+    pub(crate) summary: Summary,
 }
 
 impl Content {
@@ -107,7 +106,8 @@ impl<T: Debug + ?Sized> Describe for &&Message<'_, T> {
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be recorded as a message",
     label = "expected bytes, or a type with `Serialize` or `Debug`",
-    note = "derive `Debug`, or pass the encoded bytes; `Serialize` needs the feature `serde` of `peerscope`"
+    note = "derive `Debug`, or pass the encoded bytes; `Serialize` needs the feature `serde` of `peerscope`",
+    note = "if this is a future in `call!` or `handle!`, write its `.await` inside the macro"
 )]
 pub trait Recordable {}
 
@@ -120,28 +120,3 @@ impl<T: ?Sized> Message<'_, T> {
         unreachable!("no type is `Recordable`")
     }
 }
-
-macro_rules! ends {
-    ($($function:ident $kind:ident $other:literal),*) => { $(
-        /// Records one end of a message. `other` is the peer at the other end.
-        #[track_caller]
-        pub fn $function(peer: &impl InScope, other: Option<PeerId>, content: Content) {
-            let at = Called::new(peer, peer.caller().unwrap_or(Location::caller()));
-            let other = other.as_ref().map(PeerId::as_id);
-            let Content { digest, summary: Summary { name, term, fields } } = content;
-            match fields {
-                Fields::Request(request) => __event!(
-                    (at) $kind "debug" DEBUG "method" (name) $other (other) "msg_term" (term)
-                    "prev_index" (request.prev_index) "prev_term" (request.prev_term) "count" (request.count)
-                    "leader_commit" (request.leader_commit)
-                    "last_index" (request.last_index) "last_term" (request.last_term); "digest": digest
-                ),
-                Fields::Reply { granted, success, index } => __event!(
-                    (at) $kind "debug" DEBUG "method" (name) $other (other) "msg_term" (term)
-                    "granted" (granted) "success" (success) "index" (index); "digest": digest
-                ),
-            }
-        }
-    )* };
-}
-ends!(sent MsgSend "to", received MsgRecv "from");

@@ -1,8 +1,6 @@
-//! Functions that record the sending and arrival of one-way messages, and that record when a simulated network drops or
-//! delays a message or an RPC.
+//! Functions that record the sending and arrival of one-way messages, and their loss.
 
 use std::panic::Location;
-use std::time::Duration;
 
 use super::Id;
 use crate::__event;
@@ -31,28 +29,4 @@ pub fn lost(network: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, t
     let (id, from, to) = (id.into(), from.into(), to.into());
     let network = Called::new(&network, Location::caller());
     __event!((network) MsgDrop "debug" DEBUG "msg" (id) "from" (from.as_id()) "to" (to.as_id()) "why" (why));
-}
-
-/// Records that a simulated network dropped the request or the reply of an RPC. The caller still records the call's
-/// outcome.
-#[track_caller]
-pub fn dropped(network: impl InScope, id: impl Into<Id>, from: impl Into<PeerId>, to: impl Into<PeerId>) {
-    let (id, from, to) = (id.into(), from.into(), to.into());
-    let network = Called::new(&network, Location::caller());
-    __event!((network) Fault "info" INFO "what" ("drop") "peers" ([from.as_id(), to.as_id()]) "detail" (id));
-}
-
-/// Records that a simulated network delays a message by this duration.
-#[track_caller]
-pub fn delayed(
-    network: impl InScope,
-    id: impl Into<Id>,
-    from: impl Into<PeerId>,
-    to: impl Into<PeerId>,
-    time: Duration,
-) {
-    let (id, from, to): (Id, PeerId, PeerId) = (id.into(), from.into(), to.into());
-    let detail = format!("{id} by {time:?}");
-    let network = Called::new(&network, Location::caller());
-    __event!((network) Fault "info" INFO "what" ("delay") "peers" ([from.as_id(), to.as_id()]) "detail" (detail));
 }

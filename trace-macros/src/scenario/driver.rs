@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::cluster::{Cluster, Fault};
 use super::delays::{LONGEST_LATENESS, Lateness};
 use super::record;
-use super::service::{Machine, Shared};
+use super::service::{Failure, Machine, Shared};
 use super::steps::{Plan, Step};
 use super::watchdog::Watchdog;
 
@@ -25,7 +25,7 @@ pub(super) trait Workload<C: ?Sized> {
     fn execute(&mut self, driver: &mut Driver<'_, C>, step: &Step) -> bool;
 
     /// Expects progress after the last fault.
-    fn finish(&mut self, driver: &mut Driver<'_, C>) -> Result<(), String>;
+    fn finish(&mut self, driver: &mut Driver<'_, C>) -> Result<(), Failure>;
 }
 
 /// The workload of a bare Raft.
@@ -39,7 +39,7 @@ impl<C: Cluster + ?Sized> Workload<C> for Commands {
         !driver.is_looping && driver.execute(step)
     }
 
-    fn finish(&mut self, driver: &mut Driver<'_, C>) -> Result<(), String> {
+    fn finish(&mut self, driver: &mut Driver<'_, C>) -> Result<(), Failure> {
         let has_commands = !self.are_optional || driver.shared.lock().submitted > 0;
         driver.await_agreement(has_commands)
     }
@@ -92,7 +92,7 @@ pub(super) fn run_workload<C: Cluster + ?Sized>(cluster: &mut C, plan: &Plan, wo
     if let Some(failure) = failure {
         // The report would otherwise list the wait of its thread.
         drop(driver.watchdog);
-        panic!("{failure}");
+        failure.raise();
     }
     (0..size).for_each(|peer| driver.crash(peer));
 }
@@ -183,7 +183,7 @@ impl<C: Cluster + ?Sized> Driver<'_, C> {
         if let Some((term, peer)) = leader.filter(|leader| *leader > self.latest) {
             self.latest = (term, peer);
             self.shared.lock().leader = self.latest;
-            record::phase(&format!("peer {peer} leads term {term}"), None);
+            record::election(&format!("peer {peer} leads term {term}"));
         }
         leader.is_some()
     }
@@ -295,11 +295,7 @@ impl<C: Cluster + ?Sized> Driver<'_, C> {
     fn submit_to_leaders(&mut self, step: &Step) {
         let leaders = self.leaders();
         let names = Vec::from_iter(leaders.iter().map(|(_, peer)| format!("to peer {peer}"))).join(" and ");
-        step.record(&match step.amount {
-            _ if leaders.is_empty() => "no peer leads".into(),
-            1 => format!("a command goes {names}"),
-            count => format!("{count} commands go {names}"),
-        });
+        step.record_commands(&names);
         for (_, peer) in leaders {
             (0..step.amount).for_each(|_| _ = self.submit(peer));
         }
@@ -354,7 +350,7 @@ impl<C: Cluster + ?Sized> Driver<'_, C> {
 
     /// Also waits for the messages that are still late.
     fn end_faults(&mut self) {
-        record::phase("all faults end", None);
+        record::recovery("all faults end");
         record::end_delays();
         self.next_command = None;
         self.shared.lock().machines.iter_mut().for_each(|machine| machine.changes_until_crash = 0);
@@ -376,12 +372,13 @@ impl<C: Cluster + ?Sized> Driver<'_, C> {
         thread::sleep(lateness);
     }
 
-    fn await_agreement(&mut self, has_commands: bool) -> Result<(), String> {
+    fn await_agreement(&mut self, has_commands: bool) -> Result<(), Failure> {
         self.reset_progress();
         let (begin, mut limit) = (Instant::now(), RECOVERY_TIME);
         while begin.elapsed() < limit {
             if !self.wait_until(RECOVERY_TIME, Self::has_leader) {
-                return Err(format!("expected one leader, got none, {RECOVERY_TIME:?} after the last fault"));
+                let why = format!("expected one leader, got none, {RECOVERY_TIME:?} after the last fault");
+                return Err(Failure::new("no-leader", why));
             }
             let index = if has_commands { self.submit(self.latest.1) } else { Some(0) };
             if self.wait_until(COMMIT_TIME, |driver| index.is_some_and(|index| driver.slowest().0 >= index)) {
@@ -399,6 +396,7 @@ impl<C: Cluster + ?Sized> Driver<'_, C> {
             all if all == applied => "no peer applies a new command".into(),
             all => format!("the service of peer {peer} has received {applied} of {all} entries"),
         };
-        Err(format!("failed to reach agreement {limit:?} after the last fault: {progress}"))
+        let why = format!("failed to reach agreement {limit:?} after the last fault: {progress}");
+        Err(Failure::new("no-agreement", why))
     }
 }

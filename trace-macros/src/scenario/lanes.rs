@@ -10,7 +10,7 @@ use super::cluster::{Cluster, Fault};
 use super::service::{Observer, Service};
 use crate::recording::context::peer::{self, Called, Current, Peer};
 use crate::recording::context::scope;
-use crate::recording::globals::span_peers;
+use crate::recording::globals::named_peers;
 use crate::{__event, event, fault};
 
 pub(super) struct Lanes<'a> {
@@ -28,7 +28,7 @@ fn test_has_peers() -> bool {
     let own = format!("{:?} ", scope::current().and_then(|scope| scope.test.clone()));
     // A thread of std does not know its test.
     let is_own = |key: &String| key.starts_with(&own) || key.starts_with("None ");
-    peer::latest().keys().any(is_own) || span_peers().keys().any(is_own)
+    peer::latest().keys().any(is_own) || named_peers().keys().any(is_own)
 }
 
 impl<'a> Lanes<'a> {
@@ -92,7 +92,7 @@ impl Cluster for Lanes<'_> {
         self.cluster.crash(peer);
         if let (Some(service), Some(lane)) = std::mem::take(&mut self.running.get_mut()[peer]) {
             service.shared.lock().machines[service.machine].observer = None;
-            event!(lane.called_from(self.line), PeerStop { "how": "crashed" });
+            event!(lane.called_from(self.line), PeerStop, how = "crashed");
         }
     }
 
@@ -155,7 +155,7 @@ impl Drop for Lanes<'_> {
 
 impl Observer for Peer {
     fn applies(&self, index: u64, command: Option<u64>, line: &'static Location<'static>) {
-        event!(self.called_from(line), Apply { "index": index, "digest": command });
+        event!(self.called_from(line), Apply, index = index, digest = command);
     }
 
     fn skips_to(&self, index: u64, line: &'static Location<'static>) {

@@ -7,6 +7,7 @@ use std::thread::{self, Thread};
 use std::time::Duration;
 
 use super::delays::{Delay, Lateness, Leg};
+use super::record;
 
 /// A sender may send nothing else until it has its reply, so a stale one waits for only this many polls.
 const STALE_POLLS: usize = 80;
@@ -15,6 +16,33 @@ const STALE_POLL_TIME: Duration = Duration::from_millis(50);
 const USUAL_LOST_REPLIES: u64 = 4;
 /// How long each further one takes. A call to a crashed peer takes time too, so a caller may retry it at once.
 const LOST_REPLY_TIME: Duration = Duration::from_millis(20);
+
+/// A broken check.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Failure {
+    /// The analyzer decides by this, in `detect/src/recorded.rs`.
+    cause: &'static str,
+    why: String,
+    /// The peer that has delivered something wrong, and the index of that.
+    subject: Option<(u64, u64)>,
+}
+
+impl Failure {
+    pub(super) fn new(cause: &'static str, why: String) -> Failure {
+        Failure { cause, why, subject: None }
+    }
+
+    fn about(self, peer: usize, index: u64) -> Failure {
+        Failure { subject: Some((peer as u64, index)), ..self }
+    }
+
+    /// Fails the test.
+    #[track_caller]
+    pub(super) fn raise(&self) -> ! {
+        record::cause(self.cause, self.subject);
+        panic!("{}", self.why);
+    }
+}
 
 /// What all services share.
 #[derive(Debug, Default)]
@@ -27,7 +55,7 @@ pub(super) struct Agreement {
     promised: BTreeMap<u64, u64>,
     pub(super) snapshot_period: Option<u64>,
     /// The first broken check.
-    pub(super) failure: Option<String>,
+    pub(super) failure: Option<Failure>,
     /// One for each start of a peer.
     pub(super) machines: Vec<Machine>,
     pub(super) lateness: Lateness,
@@ -50,8 +78,11 @@ impl Agreement {
     }
 }
 
-fn broken_promise(command: u64, promised: u64, peer: &str, actual: u64) -> String {
-    format!("the leader has returned index {promised} for command {command}, but {peer} applies it at index {actual}")
+fn broken_promise(command: u64, promised: u64, peer: &str, actual: u64) -> Failure {
+    let why = format!(
+        "the leader has returned index {promised} for command {command}, but {peer} applies it at index {actual}"
+    );
+    Failure::new("wrong-result", why)
 }
 
 /// Learns of each new index that a service reaches. It sees no repeated entry and no broken check.
@@ -106,26 +137,31 @@ impl Machine {
         }
     }
 
-    fn check_order(&self, index: u64) -> Option<String> {
+    fn check_order(&self, index: u64) -> Option<Failure> {
         let Machine { peer, applied, highest, refused, .. } = *self;
         if (1..=applied + 1).contains(&index) {
             return None;
         }
         Some(if index > 0 && applied < highest {
-            format!(
+            let why = format!(
                 "peer {peer} delivers the snapshot of index {applied} after index {highest}, and then applies index {index}"
-            )
+            );
+            Failure::new("snapshot-order", why)
         } else if index == refused + 1 {
-            format!(
+            let why = format!(
                 "peer {peer} refuses the snapshot of index {refused} when its service asks, and then applies index {index} \
                  after index {applied}"
-            )
+            );
+            Failure::new("wrong-delivery", why)
         } else if applied == 0 && self.is_restarted {
-            format!("peer {peer} applies index {index} first, but its service got no snapshot when it restarted")
+            let why =
+                format!("peer {peer} applies index {index} first, but its service got no snapshot when it restarted");
+            Failure::new("wrong-delivery", why)
         } else if applied > 0 && applied == self.restored {
-            format!("peer {peer} applies index {index} after the snapshot of index {applied}")
+            let why = format!("peer {peer} applies index {index} after the snapshot of index {applied}");
+            Failure::new("snapshot-order", why)
         } else {
-            format!("peer {peer} applies index {index} after index {applied}")
+            Failure::new("wrong-delivery", format!("peer {peer} applies index {index} after index {applied}"))
         })
     }
 }
@@ -172,8 +208,9 @@ impl Service {
         if is_down || all.failure.is_some() || is_placeholder {
             return false;
         }
-        all.failure =
+        let failure =
             all.machines[self.machine].check_order(index).or_else(|| self.check_command(&all, index, command));
+        all.failure = failure.map(|failure| failure.about(self.peer, index));
         if all.failure.is_some() || index <= applied {
             return false;
         }
@@ -194,7 +231,7 @@ impl Service {
         wants_snapshot && self.is_running()
     }
 
-    fn check_command(&self, all: &Agreement, index: u64, command: Option<u64>) -> Option<String> {
+    fn check_command(&self, all: &Agreement, index: u64, command: Option<u64>) -> Option<Failure> {
         let name = |command: Option<u64>| command.map_or("no command".into(), |number| format!("command {number}"));
         let peer = self.peer;
         let reason = if command.is_some_and(|command| !(1..=all.submitted).contains(&command)) {
@@ -205,7 +242,7 @@ impl Service {
             let promised = all.promised.get(&command?).filter(|promised| **promised != index)?;
             return Some(broken_promise(command?, *promised, &format!("peer {peer}"), index));
         };
-        Some(format!("peer {peer} applies {} at index {index}, {reason}", name(command)))
+        Some(Failure::new("wrong-command", format!("peer {peer} applies {} at index {index}, {reason}", name(command))))
     }
 
     /// Whether its peer has not crashed.
@@ -286,10 +323,13 @@ impl Service {
             return;
         }
         match (own.filter(|own| *own <= all.log.len() as u64), index) {
-            (None, _) => all.failure = Some(format!("peer {peer} delivers a snapshot that no service has taken")),
+            (None, _) => {
+                let why = format!("peer {peer} delivers a snapshot that no service has taken");
+                all.failure = Some(Failure::new("wrong-delivery", why).about(peer, index.unwrap_or(0)));
+            }
             (Some(own), Some(index)) if own != index => {
-                all.failure =
-                    Some(format!("peer {peer} delivers the snapshot of index {own} as that of index {index}"));
+                let why = format!("peer {peer} delivers the snapshot of index {own} as that of index {index}");
+                all.failure = Some(Failure::new("wrong-delivery", why).about(peer, index));
             }
             (Some(own), _) => all.machines[self.machine].restore(own),
         }
@@ -320,7 +360,7 @@ mod tests {
         shared.lock().promise(1, 1);
         assert_eq!(shared.lock().failure, None);
         shared.lock().promise(1, 2);
-        assert!(shared.lock().failure.as_ref().unwrap().ends_with("a peer applies it at index 1"));
+        assert!(shared.lock().failure.as_ref().unwrap().why.ends_with("a peer applies it at index 1"));
     }
 
     fn act(shared: &Shared, services: &mut [Service], action: &str) {
@@ -352,7 +392,7 @@ mod tests {
             for action in format!("apply 0 1 1, apply 0 2 2, {actions}").split(", ") {
                 act(&shared, &mut services, action);
             }
-            let failure = shared.lock().failure.clone().unwrap_or("passes".into());
+            let failure = shared.lock().failure.clone().map_or("passes".into(), |failure| failure.why);
             assert!(failure.contains(expected), "{line}: {failure}");
         }
     }

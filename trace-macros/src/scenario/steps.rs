@@ -45,8 +45,24 @@ pub(crate) struct Step {
 impl Step {
     /// Records that the step has an effect, as a phase of the test.
     pub(super) fn record(&self, text: &str) {
-        let numbers = [self.who as u64, self.amount, self.wait.as_nanos() as u64, self.rule];
-        record::phase(text, Some((self.action, numbers)));
+        record::phase(text, Some(self.fields()));
+    }
+
+    /// The same for a step whose commands go `to` these leaders, such as `to peer 0`, or to none.
+    pub(super) fn record_commands(&self, to: &str) {
+        record::commands(&self.describe_commands(to), self.fields(), to);
+    }
+
+    pub(crate) fn describe_commands(&self, to: &str) -> String {
+        match self.amount {
+            _ if to.is_empty() => "no peer leads".into(),
+            1 => format!("a command goes {to}"),
+            count => format!("{count} commands go {to}"),
+        }
+    }
+
+    fn fields(&self) -> (&str, [u64; 4]) {
+        (self.action, [self.who as u64, self.amount, self.wait.as_nanos() as u64, self.rule])
     }
 }
 

@@ -5,7 +5,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use super::record;
-use super::service::Shared;
+use super::service::{Failure, Shared};
 
 const CALL_TIME: Duration = Duration::from_secs(30);
 
@@ -65,9 +65,9 @@ fn watch(status: &Mutex<Status>, shared: &Shared) {
             Status::Ended => return,
             Status::Calling { peer, activity, since } if since.elapsed() >= CALL_TIME => {
                 let timeout = format!("timed out: peer {peer} has blocked the test for {CALL_TIME:?} while {activity}");
-                let failure = shared.lock().failure.clone().unwrap_or(timeout);
+                let failure = shared.lock().failure.clone().unwrap_or(Failure::new("hang", timeout));
                 // The test's own thread cannot panic, so this one prints the message and exits as the harness would.
-                _ = std::panic::catch_unwind(|| panic!("{failure}"));
+                _ = std::panic::catch_unwind(|| failure.raise());
                 std::process::exit(101);
             }
             // A correct peer may wait for its service, or for a task that the search delays.

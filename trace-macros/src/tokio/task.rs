@@ -5,9 +5,9 @@
 
 mod child;
 mod join_handle;
-mod join_set;
 mod lent_waker;
 mod local;
+mod set;
 
 use std::future::Future;
 use std::panic::Location;
@@ -17,8 +17,8 @@ pub use ::tokio::task::*;
 
 pub use crate::task::{Tracked, tracked};
 pub use join_handle::JoinHandle;
-pub use join_set::JoinSet;
 pub use local::{LocalSet, spawn_local};
+pub use set::JoinSet;
 
 use self::child::Child;
 use super::run::{self, Blocking, Home};

@@ -5,6 +5,7 @@
 mod timeout;
 
 use std::future::Future;
+use std::ops::Deref;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -136,6 +137,15 @@ pub fn interval_at(start: Instant, period: Duration) -> Interval {
 #[derive(Debug)]
 pub struct Interval {
     inner: ::tokio::time::Interval,
+}
+
+/// This gives it the methods that only newer versions of tokio have, such as `deadline`.
+impl Deref for Interval {
+    type Target = ::tokio::time::Interval;
+
+    fn deref(&self) -> &Self::Target {
+        &self.inner
+    }
 }
 
 impl From<Interval> for ::tokio::time::Interval {

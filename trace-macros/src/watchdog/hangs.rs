@@ -4,70 +4,37 @@
 //! end. This is a simplified copy of the analyzer's rule, because this crate cannot link the analyzer. A shared table
 //! of scenarios in the analyzer's tests keeps the two in agreement.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
+use std::collections::{BTreeSet, HashMap, HashSet};
 
-use peerscope_format::shape::Record;
-use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
-use peerscope_format::wire::Image;
 
-use super::picture::{Object, On, Picture, Task, Wait, object, show};
+use super::history::History;
+use super::picture::{On, Picture, Task, Wait};
 
-/// Hung tasks, each with the time at which its wait began.
-pub(super) type Hung = BTreeSet<(String, u64)>;
-
-/// Facts that only the events show, and the task slots do not.
-#[derive(Default)]
-pub(super) struct History {
-    /// By channel: the tasks that have received from it.
-    receivers: BTreeMap<Object, BTreeSet<String>>,
-    external: BTreeSet<Object>,
-}
-
-impl History {
-    /// Reads all events, unless that would take too much of the program's memory.
-    pub(super) fn of(trace: &mut File) -> Option<History> {
-        const MAX_BYTES: u64 = 64 << 20;
-        trace.metadata().ok().filter(|file| file.len() <= MAX_BYTES)?;
-        let (image, _) = Image::read(trace).ok()?;
-        let mut history = History::default();
-        for chunk in &image.chunks {
-            for raw in image.records(chunk).map_while(Result::ok) {
-                let shape = image.tables.shapes.get(raw.shape.into())?;
-                let record = Record::new(shape, &chunk.payload[raw.values], &image.tables.strings);
-                if record.kind() == Some(Kind::ChanReceived) {
-                    let task = image.tables.whose(raw.context, raw.task).task;
-                    history.receivers.entry(object(&record)).or_default().extend(task.as_ref().map(show));
-                } else if record.kind().is_some_and(Kind::introduces)
-                    && record.fields().any(|field| matches!(field, ("external", _, ValueRef::Bool(true))))
-                {
-                    history.external.insert(object(&record));
-                }
-            }
-        }
-        Some(history)
-    }
-}
+/// Tasks, each with the time at which its wait began.
+pub(super) type Waits = BTreeSet<(String, u64)>;
 
 impl Picture {
     /// Returns the tasks that have waited for `after` ns and can never continue. Without a `history`, it returns all
     /// tasks for which that is possible.
-    pub(super) fn hung(&self, after: u64, history: Option<&History>) -> Hung {
-        let (mut holders, mut handlers) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+    pub(super) fn hung(&self, after: u64, history: Option<&History>) -> Waits {
+        let mut holders = HashMap::<_, Vec<_>>::new();
+        let mut handlers = HashMap::new();
         for (id, task) in &self.tasks {
             task.holds.iter().for_each(|(lock, ..)| holders.entry(lock).or_default().push(id));
             handlers.extend(task.handles.as_ref().map(|rpc| (rpc, id)));
         }
-        let is_external = |wait: &Wait| matches!((&wait.on, history), (On::Other(_, object), Some(history)) if history.external.contains(object));
         let mut waits = self.tasks.values().flat_map(|task| &task.waits);
-        let is_frozen = self.frozen_at.is_some_and(|at| waits.all(|wait| wait.since < at && !is_external(wait)));
-        let is_long =
-            |wait: &Wait| !wait.is_timed && !is_external(wait) && self.now.saturating_sub(wait.since) >= after;
-        let may_hang =
-            |task: &Task| !task.has_ended && (is_frozen || !task.waits.is_empty()) && task.waits.iter().all(is_long);
+        let is_frozen = self.frozen_at.is_some_and(|at| waits.all(|wait| wait.since < at && !self.is_external(wait)));
+        let is_long = |wait: &Wait| !self.is_external(wait) && self.has_lasted(wait, after);
+        let may_hang = |id: &str, task: &Task| {
+            let is_blocked = !task.has_ended && (is_frozen || !task.waits.is_empty());
+            let may_time_out = !is_frozen && history.is_some_and(|history| history.has_timer(id));
+            is_blocked && !may_time_out && task.waits.iter().all(is_long)
+        };
         // Start with all long waits, and remove those that a task outside the set can end.
-        let mut hung: BTreeSet<_> = self.tasks.iter().filter(|(_, task)| may_hang(task)).map(|(id, _)| id).collect();
+        let mut hung: HashSet<_> =
+            self.tasks.iter().filter(|(id, task)| may_hang(id, task)).map(|(id, _)| id).collect();
         loop {
             let is_endless = |task: &Task, wait: &Wait| match &wait.on {
                 On::Lock(lock) => {
@@ -75,14 +42,16 @@ impl Picture {
                 }
                 On::Call { rpc, .. } => handlers.get(rpc).map_or(is_frozen, |id| hung.contains(id)),
                 On::Task(child) => hung.contains(child),
-                On::Other(..) if is_frozen && !task.is_daemon => true,
-                On::Other(Kind::ChanSend, channel) => history.is_none_or(|history| {
-                    history.receivers.get(channel).is_some_and(|tasks| tasks.iter().all(|id| hung.contains(id)))
+                // Any task that can run may own the other end of a channel, even if it has not used it yet.
+                On::Other(..) if !is_frozen => false,
+                // A daemon may wait forever, but not in a cycle of full channels.
+                On::Other(Kind::ChanSend, channel) if task.is_daemon => history.is_none_or(|history| {
+                    history.receivers(channel).is_some_and(|tasks| tasks.iter().all(|id| hung.contains(id)))
                 }),
-                On::Other(..) => false,
+                On::Other(..) => !task.is_daemon,
             };
             let stays = |id: &&String| self.tasks[*id].waits.iter().all(|wait| is_endless(&self.tasks[*id], wait));
-            let rest: BTreeSet<_> = hung.iter().copied().filter(stays).collect();
+            let rest: HashSet<_> = hung.iter().copied().filter(stays).collect();
             if rest.len() == hung.len() {
                 return rest
                     .into_iter()

@@ -2,7 +2,7 @@
 //!
 //! It is read from the trace file's task slots, which hold each task's current state, so no events have to be scanned.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs::File;
 use std::time::Duration;
@@ -10,10 +10,10 @@ use std::time::Duration;
 use peerscope_format::shape::Record;
 use peerscope_format::value::{Value, ValueRef};
 use peerscope_format::vocabulary::{Body, Common, Kind, Waiting};
-use peerscope_format::wire::{Image, RawRecord};
+use peerscope_format::wire::{Context, Image, RawRecord};
 
 /// The maximum number of tasks in a report. The others are only counted.
-const MAX_REPORTED: usize = 30;
+pub(super) const MAX_REPORTED: usize = 30;
 
 /// A snapshot of the state of all live tasks.
 #[derive(Debug, Default)]
@@ -22,6 +22,10 @@ pub(super) struct Picture {
     pub(super) tasks: BTreeMap<String, Task>,
     /// Names of locks, by id.
     locks: BTreeMap<String, String>,
+    /// The objects that are marked as external.
+    pub(super) external: BTreeSet<Object>,
+    /// The semaphores that began with permits. The others are signals.
+    pub(super) pools: BTreeSet<Object>,
     /// The time, in ns since the trace's start.
     pub(super) now: u64,
     /// The time of the last census, if it found every thread parked.
@@ -31,7 +35,8 @@ pub(super) struct Picture {
 #[derive(Debug, Default)]
 pub(super) struct Task {
     name: Option<String>,
-    peer: Option<String>,
+    /// The incarnation of its peer, without the task.
+    pub(super) peer: Option<Context>,
     pub(super) has_ended: bool,
     pub(super) is_daemon: bool,
     pub(super) waits: Vec<Wait>,
@@ -44,7 +49,7 @@ pub(super) struct Task {
 #[derive(Debug)]
 pub(super) struct Wait {
     pub(super) since: u64,
-    src: Option<String>,
+    pub(super) src: Option<String>,
     pub(super) on: On,
     pub(super) is_timed: bool,
 }
@@ -73,9 +78,9 @@ pub(super) fn object(record: &Record<'_>) -> Object {
 
 impl Picture {
     /// Reads the slots of `trace`. Returns `None` if they cannot be read, or if the current time is unknown.
-    pub(super) fn of(trace: &mut File) -> Option<Picture> {
+    pub(super) fn of(mut trace: &File) -> Option<Picture> {
         let now = crate::recording::recorder::monotonic_ns()?;
-        let (image, _) = Image::read_slots(trace).ok()?;
+        let (image, _) = Image::read_slots(&mut trace).ok()?;
         let now = image.header.elapsed_ns(now)?;
         Some(Self::of_image(&image, now))
     }
@@ -107,11 +112,14 @@ impl Picture {
             }
             return;
         }
+        if record.kind().is_some_and(Kind::introduces) {
+            return self.declare(&record);
+        }
         let whose = image.tables.whose(raw.context, raw.task);
         let Some(id) = &whose.task else { return };
         let task = self.tasks.entry(show(id)).or_default();
-        if let Some(peer) = &whose.peer {
-            task.peer = Some(show(peer));
+        if whose.peer.is_some() {
+            task.peer = Some(Context { task: None, ..whose });
         }
         let src = record.common::<&str>(Common::Src).map(escaped);
         let id = |id: peerscope_format::value::Id<'_>| escaped(&id.to_string());
@@ -139,6 +147,25 @@ impl Picture {
         task.waits.extend(on.map(|on| Wait { since, src, on, is_timed }));
     }
 
+    fn declare(&mut self, record: &Record<'_>) {
+        if record.fields().any(|field| matches!(field, ("external", _, ValueRef::Bool(true)))) {
+            self.external.insert(object(record));
+        }
+        if matches!(record.body(), Body::SemNew(body) if body.permits > Some(0)) {
+            self.pools.insert(object(record));
+        }
+    }
+
+    /// Whether untracked code can end `wait`.
+    pub(super) fn is_external(&self, wait: &Wait) -> bool {
+        matches!(&wait.on, On::Other(_, object) if self.external.contains(object))
+    }
+
+    /// Whether `wait` has no deadline, and has lasted for `ns`.
+    pub(super) fn has_lasted(&self, wait: &Wait, ns: u64) -> bool {
+        !wait.is_timed && self.now.saturating_sub(wait.since) >= ns
+    }
+
     /// Returns the tasks that hold a lock, each with the time of its acquisition.
     fn holders<'p>(&'p self, lock: &'p str) -> impl Iterator<Item = (&'p str, u64)> {
         self.tasks.iter().flat_map(move |(id, task)| {
@@ -159,9 +186,7 @@ impl Picture {
                 let _ = writeln!(text, "  {who} waits {}", self.wait(&wait.on));
                 let _ = writeln!(text, "      for {}{}", lasting(self.now, wait.since), at(&wait.src));
             }
-            for (lock, since, src) in &task.holds {
-                let _ = writeln!(text, "      holds {} for {}{}", self.lock(lock), lasting(self.now, *since), at(src));
-            }
+            text += &self.held_locks(task);
         }
         let more = waiting().count().saturating_sub(MAX_REPORTED);
         if more > 0 {
@@ -170,12 +195,21 @@ impl Picture {
         text
     }
 
+    /// Formats a line for each lock that `task` holds.
+    pub(super) fn held_locks(&self, task: &Task) -> String {
+        let mut text = String::new();
+        for (lock, since, src) in &task.holds {
+            let _ = writeln!(text, "      holds {} for {}{}", self.lock(lock), lasting(self.now, *since), at(src));
+        }
+        text
+    }
+
     /// Formats a task for the report, as in ``task `ticker` (3) of peer 0``.
-    fn task(&self, id: &str) -> String {
+    pub(super) fn task(&self, id: &str) -> String {
         let task = self.tasks.get(id);
         let name = task.and_then(|task| task.name.as_deref());
-        let peer =
-            task.and_then(|task| task.peer.as_deref()).map_or_else(String::new, |peer| format!(" of peer {peer}"));
+        let peer = task.and_then(|task| task.peer.as_ref()?.peer.as_ref());
+        let peer = peer.map_or_else(String::new, |peer| format!(" of peer {}", show(peer)));
         let ended = if task.is_some_and(|task| task.has_ended) { ", which has ended" } else { "" };
         match name {
             Some(name) => format!("task `{name}` ({id}){peer}{ended}"),
@@ -187,7 +221,7 @@ impl Picture {
         self.locks.get(id).map_or_else(|| format!("lock {id}"), |name| format!("lock `{name}` ({id})"))
     }
 
-    fn wait(&self, on: &On) -> String {
+    pub(super) fn wait(&self, on: &On) -> String {
         match on {
             On::Lock(lock) => {
                 let holders: Vec<_> = self.holders(lock).map(|(id, _)| self.task(id)).collect();
@@ -218,17 +252,17 @@ fn describe_wait(kind: Kind) -> &'static str {
     }
 }
 
-fn at(src: &Option<String>) -> String {
+pub(super) fn at(src: &Option<String>) -> String {
     src.as_ref().map_or_else(String::new, |src| format!(" at {src}"))
 }
 
-fn lasting(now: u64, since: u64) -> String {
+pub(super) fn lasting(now: u64, since: u64) -> String {
     let ms = now.saturating_sub(since) / 1_000_000;
     if ms < 1000 { format!("{ms} ms") } else { format!("{}.{} s", ms / 1000, ms / 100 % 10) }
 }
 
 /// Escapes the characters in `text` that a terminal would interpret.
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     peerscope_format::escape::escape(text).into_owned()
 }
 
@@ -282,14 +316,21 @@ mod tests {
     }
 
     #[test]
+    fn a_full_channel_is_no_hang_while_another_task_can_run() {
+        let send = |channel: &str| waits(0, On::Other(Kind::ChanSend, channel.into()));
+        assert_eq!(stale([send("chan 1"), send("chan 2")]), [""; 0]);
+    }
+
+    #[test]
     fn the_report_names_holders_and_handlers() {
         let mut caller = waits(1, On::Call { rpc: "9".into(), method: "Vote".into(), to: Some("1".into()) });
         caller.holds = holds("7", 1).holds;
         let mut handler = waits(2, On::Lock("7".into()));
-        (handler.handles, handler.name, handler.peer) = (Some("9".into()), Some("handler".into()), Some("1".into()));
+        (handler.handles, handler.name) = (Some("9".into()), Some("handler".into()));
+        handler.peer = Some(Context { peer: Some(Value::U64(1)), ..Context::default() });
         let tasks = BTreeMap::from([("1".to_owned(), caller), ("2".to_owned(), handler)]);
         let locks = BTreeMap::from([("7".to_owned(), "raft".to_owned())]);
-        let picture = Picture { tasks, locks, now: 10 * SECOND, frozen_at: None };
+        let picture = Picture { tasks, locks, now: 10 * SECOND, ..Picture::default() };
         let expected = "\
 --- peerscope: 2 tasks have waited for 5s and cannot make progress ---
   task 1 waits for the reply to Vote to peer 1, handled by task `handler` (2) of peer 1

@@ -161,8 +161,18 @@ impl<'a> Event<'a> {
                 Slot::Extra if name == "inferred" => line += &format!(" {name}={value}"),
                 Slot::Extra
                     if [
-                        "worker", "nested", "unshared", "external", "pool", "direct", "thread", "fields", "digest",
+                        "worker",
+                        "nested",
+                        "unshared",
+                        "external",
+                        "pool",
+                        "direct",
+                        "thread",
+                        "fields",
+                        "digest",
                         "panicked",
+                        "section_ns",
+                        "exact_term",
                     ]
                     .contains(&name) => {}
                 Slot::Extra => panic!("the vocabulary has no field {name} at {line}"),

@@ -5,9 +5,9 @@ use std::fmt;
 
 use peerscope::{Peer, dprintf};
 use peerscope_format::value::Value;
-use peerscope_format::vocabulary::{Body, Common};
+use peerscope_format::vocabulary::{Body, Common, Kind};
 
-use crate::common::{marked, recorded};
+use crate::common::{Event, Trace, marked, recorded};
 
 #[test]
 fn values_are_found_inline_by_position_and_by_name() {
@@ -285,30 +285,56 @@ fn every_way_to_show_a_value_is_kept() {
     assert_eq!(text("0"), Some(Value::from("0o177770")));
 }
 
+/// Returns the owner and the topic of each line.
+fn heads(trace: &Trace) -> Vec<String> {
+    let head = |event: &Event<'_>| format!("{} {}", event.whose(), event.text(Common::Topic).unwrap_or("-"));
+    trace.of_topic("log").iter().map(head).collect()
+}
+
 #[test]
-#[expect(deprecated, reason = "the macro warns about variables that it does not know")]
-fn a_word_is_the_peer_if_a_variable_holds_one_and_else_the_topic() {
-    fn election() {}
+fn a_word_means_the_same_whatever_variables_there_are() {
     let trace = recorded(|| {
-        let node = Peer::new(1);
-        let shared = std::sync::Arc::new(Peer::new(2));
-        let (reply, vote) = (String::new(), String::new());
-        drop((reply, vote));
-        dprintf!(node, "a peer");
-        dprintf!(shared, "behind a pointer");
-        [&shared].into_iter().for_each(|each: &std::sync::Arc<Peer>| dprintf!(each, "a parameter"));
-        dprintf!(reply, "a moved variable");
+        let (node, peer, vote) = (Peer::new(1), std::sync::Arc::new(Peer::new(2)), Peer::new(3));
+        dprintf!(&node, "a peer");
+        dprintf!(peer, "behind a pointer");
+        [&peer].into_iter().for_each(|each| dprintf!(&each, "behind a reference to one"));
         dprintf!(vote, "a standard topic");
-        dprintf!(election, "a function");
-        dprintf!(each, "out of scope");
+        dprintf!(&vote, "a peer of that name");
         dprintf!(topic: node, "on request");
-        election();
+        dprintf!(node, topic: election, "both");
     });
-    let events = trace.of_topic("log");
-    let head =
-        |event: &crate::common::Event<'_>| format!("{} {}", event.whose(), event.text(Common::Topic).unwrap_or("-"));
-    let expected = ["//1.0 log", "//2.0 log", "//2.0 log", "// reply", "// vote", "// election", "// each", "// node"];
-    assert_eq!(events.iter().map(head).collect::<Vec<_>>(), expected);
+    let expected = ["//1.0 log", "//2.0 log", "//2.0 log", "// vote", "//3.0 log", "// node", "//1.0 election"];
+    assert_eq!(heads(&trace), expected);
+}
+
+#[test]
+fn an_id_names_a_peer_and_starts_none() {
+    #[derive(Debug, PartialEq)]
+    struct NodeId(u64);
+    struct Raft {
+        me: usize,
+    }
+    let trace = recorded(|| {
+        Peer::new(1);
+        let (_restarted, raft, name) = (Peer::new(1), Raft { me: 1 }, String::from("east"));
+        dprintf!(raft.me, "a running one");
+        dprintf!(NodeId(1), vote, "a newtype");
+        dprintf!(&name, "one that nobody has started");
+        let _in = Peer::new(2).enter();
+        dprintf!(2, "the current one");
+        dprintf!(raft.me, "another one");
+    });
+    assert_eq!(heads(&trace), ["//1.1 log", "//1.1 vote", "//east.0 log", "//2.0 log", "//1.1 log"]);
+    assert_eq!(trace.lines().iter().filter(|line| line.starts_with("peer.start")).count(), 3);
+}
+
+#[test]
+fn a_field_may_have_dots_in_its_name() {
+    let trace = recorded(|| {
+        let (id, pair) = (1, (1, 2));
+        dprintf!(req.from = 2, "asks {}", pair.0 == id, req.id = id, req.r#type = %'x');
+    });
+    assert_eq!(trace.lines_of("log"), [r#"log msg=asks {0} args={0: true, req.id: 1, req.type: "x", req.from: 2}"#]);
 }
 
 #[test]
@@ -330,4 +356,26 @@ fn a_line_has_a_level_and_fields_as_in_tracing() {
     let events = trace.of_topic("log");
     let levels: Vec<_> = events.iter().filter_map(|event| event.text(Common::Level)).collect();
     assert_eq!(levels, ["warn", "error", "debug"]);
+}
+
+#[test]
+fn a_line_outside_any_peer_belongs_to_the_state_that_its_task_has_locked() {
+    struct State {
+        term: u64,
+    }
+    peerscope::raft_state!(State as s { term: s.term });
+    let trace = recorded(|| {
+        let peer = Peer::new(2);
+        let state = {
+            let _in = peer.enter();
+            peerscope::raft::Mutex::new(State { term: 4 })
+        };
+        let locked = state.lock().unwrap();
+        dprintf!(vote, "inside");
+        drop(locked);
+        dprintf!(vote, "outside");
+    });
+    let lines = trace.events().into_iter().filter(|event| event.kind() == Kind::Log);
+    let authors = Vec::from_iter(lines.map(|line| (line.context.peer.is_some(), line.term)));
+    assert_eq!(authors, [(true, Some(4)), (false, None)]);
 }

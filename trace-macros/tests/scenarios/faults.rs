@@ -124,7 +124,7 @@ fn out_of_disk_for_a_while() {
             talk();
         });
         full.join().expect("no panic");
-        (0..LINES).for_each(|number| dprintf!(recovered, "line {number}"));
+        (0..LINES).for_each(|number| dprintf!(topic: recovered, "line {number}"));
     });
     assert_said_once(&stage.run(), "cannot grow: No space left on device");
     let trace = Trace::of(&stage.trace_file());

@@ -180,7 +180,7 @@ fn with_a_subscriber_that_wants_only_other_things() {
         tracing_subscriber::fmt().with_env_filter("peerscope::vote=debug").with_writer(printed.clone()).init();
         work_as(1);
         let text = printed.text();
-        assert_eq!(text.lines().count(), 2, "the vote and the line about it: {text}");
+        assert_eq!(text.lines().count(), 1, "the vote: {text}");
         assert!(text.lines().all(|line| line.contains("peerscope::vote")), "{text}");
     });
     assert_recorded(&trace, OWN_ALONE);

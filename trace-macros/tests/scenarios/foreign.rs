@@ -64,7 +64,9 @@ fn foreign_events_keep_the_types_of_their_fields() {
 #[test]
 fn foreign_events_belong_to_the_current_peer_and_term() {
     let trace = recorded(|| {
-        tracing_subscriber::registry().with(peerscope::layer_up_to(LevelFilter::TRACE)).init();
+        tracing_subscriber::registry()
+            .with(peerscope::PeerscopeLayer::builder().up_to(LevelFilter::TRACE).build())
+            .init();
         let peer = Peer::new(3);
         term!(peer, 9);
         let _in = peer.enter();
@@ -253,14 +255,14 @@ fn our_events_are_mirrored_with_typed_fields() {
         term!(peer, 3);
         vote!(peer, 2);
         log_append!(peer, 1, [LogEntry { term: 3, digest: 7 }]);
-        rpc_return!(peer, 8, "ok", "granted": true);
+        rpc_return!(peer, 8, "ok", granted = true);
         invariant!(peer, "holds", true);
         invariant!(peer, "broken", false);
         let seen = seen.0.lock().expect("nobody panics");
         let lines: Vec<_> = seen.iter().map(|fields| format!("{fields:?}")).collect();
         let expected = [
-            r#"{"lag": "i64 -3", "message": "answer of 2: true, Some(\"x=1\") {} text", "peerscope.peer": "n1", "target": "peerscope::vote DEBUG"}"#,
-            r#"{"message": "nobody's", "peerscope.peer": "-", "target": "peerscope::log DEBUG"}"#,
+            r#"{"lag": "i64 -3", "message": "answer of 2: true, Some(\"x=1\") {} text", "peerscope.peer": "n1", "target": "scenarios::foreign DEBUG", "topic": "str vote"}"#,
+            r#"{"message": "nobody's", "peerscope.peer": "-", "target": "scenarios::foreign DEBUG"}"#,
             r#"{"message": "term", "peerscope.peer": "n1", "target": "peerscope::term INFO", "term": "u64 3"}"#,
             r#"{"for": "i64 2", "message": "vote", "peerscope.peer": "n1", "target": "peerscope::vote INFO", "term": "u64 3"}"#,
             r#"{"entries": "1 entries", "first": "u64 1", "message": "log.append", "peerscope.peer": "n1", "target": "peerscope::log DEBUG", "term": "u64 3"}"#,
@@ -286,8 +288,8 @@ fn the_mirror_reaches_layers_for_text_and_json() {
         let peer = Peer::new(1);
         dprintf!(peer, vote, "answer of {from}", from = 2_u64, granted = true);
         let (text, json) = (text.text(), json.text());
-        assert!(text.contains("DEBUG peerscope::vote: answer of 2 "), "{text}");
-        for part in [r#""target":"peerscope::vote""#, r#""granted":true"#, r#""message":"answer of 2""#] {
+        assert!(text.contains("DEBUG scenarios::foreign: answer of 2 "), "{text}");
+        for part in [r#""topic":"vote""#, r#""granted":true"#, r#""message":"answer of 2""#] {
             assert!(json.contains(part), "{part} is missing in {json}");
         }
     });
@@ -299,7 +301,7 @@ fn our_layer_does_not_filter_events_for_other_layers() {
         let (all, quiet) = (Printed::default(), Printed::default());
         let quiet_layer = tracing_subscriber::fmt::layer().with_writer(quiet.clone());
         tracing_subscriber::registry()
-            .with(peerscope::layer_up_to(LevelFilter::WARN))
+            .with(peerscope::PeerscopeLayer::builder().up_to(LevelFilter::WARN).build())
             .with(tracing_subscriber::fmt::layer().with_writer(all.clone()))
             .with(quiet_layer.with_filter(EnvFilter::new("info,noisy=off")))
             .init();

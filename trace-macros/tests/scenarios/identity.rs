@@ -16,8 +16,8 @@ fn a_second_peer_of_the_same_id_is_its_restart() {
         assert_eq!((first.incarnation(), second.incarnation()), (0, 1));
         term!(second, 6);
         // A leftover handle of the first incarnation stays distinct, with its own term.
-        event!(first, Commit { "index": 9 });
-        event!(second, Commit { "index": 10 });
+        event!(first, Commit, index = 9);
+        event!(second, Commit, index = 10);
         // The same id in another cluster is another peer, and so it is in another test.
         assert_eq!(Peer::builder(1).cluster(2).start().incarnation(), 0);
         let test = Test::begin("other");

@@ -27,6 +27,7 @@ mod once_each;
 mod own;
 mod panics;
 mod printing;
+mod restoring;
 mod ring;
 mod rw_lock;
 mod shared;

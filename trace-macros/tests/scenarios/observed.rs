@@ -86,7 +86,8 @@ fn declared_state_is_recorded_at_unlock() {
     let trace = recorded(|| {
         let raft = raft::Mutex::new(Raft::default());
         let step = |change: fn(&mut Raft)| change(&mut raft.lock().unwrap());
-        step(|r| (r.term, r.vote, r.log) = (1, Some(1), vec![(1, vec![1]); 3]));
+        step(|r| (r.term, r.vote) = (1, Some(1)));
+        step(|r| r.log = vec![(1, vec![1]); 3]);
         step(|_| ());
         step(|r| {
             r.log[2].1 = vec![2];
@@ -116,24 +117,6 @@ fn declared_state_is_recorded_at_unlock() {
             "commit index=8",
         ],
     );
-}
-
-#[test]
-fn state_read_into_the_mutex_is_restored() {
-    let trace = recorded(|| {
-        drop(raft::Mutex::new(Raft::default()));
-        let raft = raft::while_restoring(|| {
-            let raft = raft::Mutex::new(Raft::default());
-            raft.lock().unwrap().snapshot = 4;
-            raft.lock().unwrap().term = 3;
-            raft
-        });
-        raft.lock().unwrap().term = 4;
-    });
-    let restored =
-        trace.events().into_iter().filter(|event| event.flag(peerscope_format::vocabulary::Common::Restored));
-    // The term, the vote, the snapshot and the log.
-    assert_eq!(restored.map(|event| event.term).collect::<Vec<_>>(), [Some(3); 4]);
 }
 
 #[test]

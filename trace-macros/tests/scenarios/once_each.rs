@@ -31,8 +31,8 @@ fn evaluations() -> Vec<(&'static str, u64, u64)> {
     let (peer, test, asked) = (Peer::new(0), Test::begin("asked"), Asked::default());
     let mut all = Vec::new();
     macro_rules! asks {
-        ($count:literal, $macro:ident!($($argument:expr),* $(; $name:literal: $value:expr)?)) => {
-            peerscope::$macro!($(asked.give($argument)),* $(, $name: asked.give($value))?);
+        ($count:literal, $macro:ident!($($argument:expr),* $(; $name:ident = $value:expr)?)) => {
+            peerscope::$macro!($(asked.give($argument)),* $(, $name = asked.give($value))?);
             all.push((stringify!($macro), asked.times(), $count));
         };
     }
@@ -42,15 +42,15 @@ fn evaluations() -> Vec<(&'static str, u64, u64)> {
     asks!(2, commit!(&peer, 4));
     asks!(4, apply!(&peer, 4, 1, 7));
     asks!(4, persist!(&peer, 1, Some(2), 3));
-    asks!(5, rpc_send!(&peer, 8, "RequestVote", 1; "msg_term": 1));
-    asks!(5, rpc_recv!(&peer, 8, "RequestVote", 1; "msg_term": 1));
-    asks!(3, rpc_reply!(&peer, 8; "granted": true));
-    asks!(4, rpc_return!(&peer, 8, "ok"; "granted": true));
+    asks!(5, rpc_send!(&peer, 8, "RequestVote", 1; msg_term = 1));
+    asks!(5, rpc_recv!(&peer, 8, "RequestVote", 1; msg_term = 1));
+    asks!(3, rpc_reply!(&peer, 8; granted = true));
+    asks!(4, rpc_return!(&peer, 8, "ok"; granted = true));
     asks!(2, reply_used!(&peer, "count vote"));
     asks!(3, reply_used!(&peer, 8, "count vote"));
     asks!(4, fault!(&test, "partition", [1, 2], "both ways"));
     asks!(3, invariant!(&peer, "one vote a term", true));
-    peerscope::event!(asked.give(&peer), Commit { "index": asked.give(1) });
+    peerscope::event!(asked.give(&peer), Commit, index = asked.give(1));
     all.push(("event", asked.times(), 2));
     peerscope::phase!(asked.give(&test), "phase {}", asked.give(1));
     all.push(("phase", asked.times(), 2));
@@ -108,12 +108,7 @@ fn everything_is_evaluated_once_when_recorded_and_mirrored() {
         let sink = tracing_subscriber::fmt::layer().with_writer(std::io::sink);
         tracing_subscriber::registry().with(sink).init();
         for (name, times, expected) in evaluations() {
-            // A `Debug`-only value is formatted for the record, and for the mirrored event's message.
-            if name == "Debug" {
-                assert_eq!(times, 2, "{name}");
-            } else {
-                assert_eq!(times, expected, "{name}");
-            }
+            assert_eq!(times, expected, "{name}");
         }
         assert_eq!(evaluations_of_terms(), [2, 3]);
     });

@@ -96,6 +96,16 @@ fn a_call_prints_columns_and_the_variable_overrides_it() {
 }
 
 #[test]
+fn a_long_line_in_columns_is_cut_only_at_a_known_edge() {
+    let stage = Stage::new(|| dprintf!(&Peer::new(0), "{} end", "word ".repeat(40))).untraced();
+    let printed = |options| stderr(&stage, "PEERSCOPE_LOG", options);
+    assert!(printed("columns").ends_with("word  end\n"));
+    assert!(printed("wrap").lines().count() > 2);
+    let stage = stage.env("COLUMNS", "60");
+    assert!(!stderr(&stage, "PEERSCOPE_LOG", "columns").contains("end"));
+}
+
+#[test]
 fn the_test_harness_captures_the_lines() {
     const FAILS: &str = "PEERSCOPE_TEST_FAILS";
     if let Ok(fails) = std::env::var(FAILS) {
@@ -236,7 +246,122 @@ fn a_message_reads_as_format_writes_it() {
 }
 
 #[test]
-fn a_subscriber_shows_a_line_once_by_its_topic_or_its_module() {
+fn a_declared_state_gives_a_line_its_peer_and_its_exact_term() {
+    struct Node {
+        me: usize,
+        term: u64,
+        log: Vec<u64>,
+    }
+    peerscope::raft_state!(Node as n { me: n.me, peers: ["a", "b"], term: n.term, commit: n.log[0] });
+    impl Node {
+        fn campaign(&mut self, term: u64) {
+            self.term += 1;
+            // The key `commit` would panic now.
+            let log = std::mem::take(&mut self.log);
+            dprintf!(self, "rejects term {term}");
+            dprintf!(self, vote, "asks", term);
+            self.log = log;
+        }
+    }
+    struct Nameless(u64);
+    peerscope::raft_state!(Nameless as n { term: n.0 });
+    let stage = Stage::new(|| {
+        let node = peerscope::raft::Mutex::new(Node { me: 1, term: 0, log: vec![0] });
+        let mut guard = node.lock().expect("nobody panics");
+        guard.campaign(7);
+        dprintf!(&guard, "through a guard");
+        let scope = peerscope::start!(5);
+        let nameless = peerscope::raft::Mutex::new(Nameless(0));
+        drop(scope);
+        dprintf!(nameless.lock().expect("nobody panics"), "outside of its scope");
+    });
+    let expected = [
+        "b t1 DEBUG rejects term 7",
+        "b t1 DEBUG vote: asks term=7",
+        "b t1 DEBUG through a guard",
+        "p5 t0 DEBUG outside of its scope",
+    ];
+    assert_eq!(rows(&stage, "1"), expected);
+}
+
+#[test]
+fn a_violated_invariant_is_printed() {
+    let stage = Stage::new(|| {
+        let balance = -5;
+        peerscope::invariant!("within the limit", balance < 100, balance);
+        peerscope::invariant!("no overdraft", balance >= 0, balance);
+    });
+    for options in ["1", "on", "warn"] {
+        assert_eq!(rows(&stage, options), [r#"WARN invariant name="no overdraft" holds=false values={balance: -5}"#]);
+    }
+}
+
+#[test]
+fn a_value_that_selects_nothing_says_so() {
+    let stage = Stage::new(|| {
+        dprintf!(vote, "asks");
+        dprintf!(Peer::new(1), timer, "fires");
+    });
+    for options in ["voet", "peer.7", "error"] {
+        let printed = stderr(&stage, "PEERSCOPE_LOG", options);
+        let start = format!("peerscope: PEERSCOPE_LOG={options} has selected no line; the topics so far: ");
+        assert_eq!(printed, start + "timer, vote\n");
+    }
+    assert_eq!(stderr(&stage, "PEERSCOPE_LOG", "timer").lines().count(), 1);
+}
+
+#[test]
+fn each_value_is_formatted_once_for_all_outputs() {
+    struct Counts(std::cell::Cell<u64>);
+    impl fmt::Debug for Counts {
+        fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+            write!(out, "call{}", self.0.replace(self.0.get() + 1))
+        }
+    }
+    let stage = Stage::new(|| {
+        let text = tracing_subscriber::fmt::layer().without_time().with_ansi(false).with_writer(std::io::stderr);
+        let only_ours = EnvFilter::new("debug,foreign=off");
+        tracing_subscriber::registry().with(text.with_filter(only_ours)).with(peerscope::layer()).init();
+        let value = Counts(0.into());
+        dprintf!("{value:?}", field = value);
+        dprintf!("{}{}{}{}{}{}{}{}{}{}{}{} {term:?}", 1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 1, 2, term = value);
+        peerscope::event!(peerscope::Current, "own.kind", field = value);
+        tracing::info!(target: "foreign", field = ?value, "{value:?}");
+        assert_eq!(value.0.get(), 6);
+    });
+    let printed = stderr(&stage, "PEERSCOPE_LOG", "1");
+    for (text, outputs) in
+        [("call0", 2), ("field=call1", 2), (" call2", 2), ("field=call3", 2), ("call4 field=call5", 1)]
+    {
+        assert_eq!(printed.matches(text).count(), outputs, "{text} in {printed}");
+    }
+    let trace = Trace::of(&stage.trace_file());
+    for (text, values) in [("call0", 1), ("call1", 1), ("call2", 2), ("call3", 1), ("call4", 1), ("call5", 1)] {
+        assert_eq!(trace.occurrences(text), values, "{text}");
+    }
+}
+
+#[test]
+fn only_the_trace_shortens_a_long_value() {
+    let stage = Stage::new(|| dprintf!("{:?} and {:?}", vec![7; 3000], Some(1)));
+    assert_eq!(rows(&stage, "1"), [format!("DEBUG {:?} and Some(1)", vec![7; 3000])]);
+    assert!(Trace::of(&stage.trace_file()).lines_of("log")[0].contains("[... #"));
+}
+
+#[test]
+fn finished_text_is_recorded_with_its_braces_doubled() {
+    let stage = Stage::new(|| {
+        peerscope::init().expect("the first subscriber");
+        tracing::info!(target: "app", term = 3, "rejects {}", "Vote { term: 1 }");
+    });
+    let expected = ["log msg=rejects Vote {{ term: 1 }} args={term: 3}"];
+    assert_eq!(stage.record().lines_of("log"), expected);
+    assert_eq!(rows(&stage, "1"), ["t3 INFO app: rejects Vote { term: 1 }"]);
+    assert_eq!(Trace::of(&stage.trace_file()).lines_of("log"), expected);
+}
+
+#[test]
+fn a_subscriber_selects_a_line_by_its_module() {
     let stage = Stage::new(|| {
         let text = tracing_subscriber::fmt::layer().without_time().with_ansi(false).with_writer(std::io::stderr);
         tracing_subscriber::registry()
@@ -249,18 +374,16 @@ fn a_subscriber_shows_a_line_once_by_its_topic_or_its_module() {
         tracing::trace!(target: "other", "foreign");
         peerscope::Observed::new(peer.clone()).vote(2);
     });
-    let line = |target: &str| format!("DEBUG {target}: asks 3 of 5 peerscope.peer=2 term=47 more=true\n");
+    let line = "DEBUG scenarios::printing: asks 3 of 5 peerscope.peer=2 topic=\"vote\" term=47 more=true\n";
     let term = " INFO peerscope::term: term peerscope.peer=2 term=47\n";
     let vote = " INFO peerscope::vote: vote peerscope.peer=2 term=47 for=2\n";
     for (filter, expected) in [
-        ("scenarios=debug", line("scenarios::printing")),
-        ("scenarios::printing", line("scenarios::printing")),
-        ("info,scenarios=debug", [term, &line("scenarios::printing"), vote].concat()),
+        ("scenarios=debug", line.to_owned()),
         ("scenarios::other", String::new()),
-        ("peerscope::vote", line("peerscope::vote") + vote),
-        ("peerscope::vote,scenarios", line("peerscope::vote") + vote),
-        ("debug", [term, &line("peerscope::vote"), vote].concat()),
-        ("debug,peerscope=off", String::new()),
+        ("peerscope::vote", vote.to_owned()),
+        ("debug", [term, line, vote].concat()),
+        ("debug,scenarios::printing=off", [term, vote].concat()),
+        ("debug,peerscope=off", line.to_owned()),
     ] {
         assert_eq!(stderr(&stage, "RUST_LOG", filter), expected, "{filter}");
         assert_eq!(Trace::of(&stage.trace_file()).of_topic("log").len(), 2, "{filter}");

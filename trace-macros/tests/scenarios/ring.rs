@@ -104,7 +104,7 @@ fn object_names_do_not_grow_the_file_without_bound() {
         for number in 0..LINES {
             let (sender, _receiver) = mpsc::channel::<Vec<(Answer, Answer, Answer)>>();
             sender.send(Vec::new()).expect("the receiver is alive");
-            event!(peer, LockNew { "lock": number, "name": "a lock of the program's own" });
+            event!(peer, LockNew, lock = number, name = "a lock of the program's own");
             term.set(number);
         }
     })

@@ -2,10 +2,14 @@
 //! must be correct without reading the events, however long the trace is.
 
 use std::sync::Arc;
+use std::task::{Context, Waker};
 
 use peerscope::sync::Mutex;
 use peerscope::{Peer, dprintf, event, rpc_return, rpc_send, thread};
 use peerscope_format::vocabulary::Kind;
+use tracing::Instrument as _;
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::common::stage::{hear, tell};
 use crate::common::{Event, Stage, Trace, eventually, marked, recorded};
@@ -47,6 +51,22 @@ fn repeated_locking_is_recorded_and_pinned_across_chunks() {
     let pair = |seq| ["acquire", "release"].map(|kind| format!("lock.{kind} lock=1 seq={seq}"));
     let expected = (1..=ROUNDS).flat_map(pair).take(2 * ROUNDS as usize - 1);
     assert!(Trace::of(&stage.trace_file()).lines_of("lock").into_iter().skip(1).eq(expected));
+}
+
+#[test]
+fn a_future_that_leaves_its_span_still_waits() {
+    let stage = Stage::new(|| {
+        tracing_subscriber::registry().with(peerscope::layer()).init();
+        let work = async {
+            event!(Peer::new(0), LockWait, lock = 7_u64); // line: in a span
+            std::future::pending::<()>().await;
+        };
+        let mut work = std::pin::pin!(work.instrument(tracing::info_span!("job")));
+        assert!(work.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        look();
+    });
+    assert_eq!(slots_of(&stage).the(Kind::LockWait).src(), marked(file!(), "in a span"));
+    assert_eq!(Trace::of(&stage.trace_file()).count(Kind::SpanExit), 1);
 }
 
 #[test]
@@ -121,7 +141,7 @@ fn a_call_stays_pinned_while_the_task_logs() {
         let peer = Peer::new(1);
         rpc_send!(peer, 7, "RequestVote", 2);
         dprintf!(peer, "one may talk while one waits for an answer");
-        event!(peer, "2pc.waiting" { "txn": 7 });
+        event!(peer, "2pc.waiting", txn = 7);
         look();
     }));
     assert_eq!(kept(&trace), ["rpc.send rpc=7 method=RequestVote to=2"]);
@@ -133,7 +153,7 @@ fn a_wait_is_unpinned_when_the_task_continues() {
         let peer = Peer::new(1);
         rpc_send!(peer, 7, "RequestVote", 2);
         rpc_return!(peer, 7, "ok");
-        event!(peer, ChanRecv { "chan": 1 });
+        event!(peer, ChanRecv, chan = 1);
         dprintf!(peer, "who talks receives no more");
         look();
     }));
@@ -144,11 +164,11 @@ fn a_wait_is_unpinned_when_the_task_continues() {
 fn all_cases_of_a_select_stay_pinned_across_scheduling_events() {
     let trace = slots_of(&Stage::new(|| {
         let peer = Peer::new(1);
-        event!(peer, ChanRecv { "chan": 9 });
+        event!(peer, ChanRecv, chan = 9);
         for chan in 1..=3 {
-            event!(peer, ChanRecv { "chan": chan, "select": 9 });
+            event!(peer, ChanRecv, chan = chan, select = 9);
         }
-        event!(peer, TaskPend { "seq": 1 });
+        event!(peer, TaskPend, seq = 1);
         look();
     }));
     assert_eq!(kept(&trace), [1, 2, 3].map(|chan| format!("chan.recv chan={chan} select=9")));
@@ -160,7 +180,7 @@ fn the_release_in_a_condition_wait_does_not_end_the_wait() {
         let peer = Peer::new(1);
         let lock = Mutex::named("state", ());
         let guard = lock.lock().expect("nobody panics");
-        event!(peer, CondWait { "cond": 3, "lock": 1 });
+        event!(peer, CondWait, cond = 3, lock = 1);
         drop(guard);
         look();
     }));

@@ -27,7 +27,7 @@ fn each_macro_writes_its_kind_and_fields() {
         apply!(peer, 5, 3, 70);
         persist!(peer, 4, Some(2), 5);
         persist!(peer, 4, None::<u64>, 5);
-        event!(peer, Progress { "of": 2, "next": 7, "match": 6 });
+        event!(peer, Progress, of = 2, next = 7, match = 6);
     });
     assert_eq!(
         trace.lines(),
@@ -108,10 +108,20 @@ fn calls_and_replies_carry_their_fields() {
     let trace = recorded(|| {
         let peer = Peer::new(1);
         reply_used!(peer, "before any reply");
-        rpc_send!(peer, 8, "AppendEntries", 2, "msg_term": 4, "prev_index": 6, "prev_term": 3, "count": 0, "leader_commit": 5);
-        rpc_recv!(peer, 8_u64, "RequestVote", 2, "last_index": 1, "last_term": 1);
-        rpc_reply!(peer, 8, "granted": true, "msg_term": 4);
-        rpc_return!(peer, 8, "ok", "granted": true);
+        rpc_send!(
+            peer,
+            8,
+            "AppendEntries",
+            2,
+            msg_term = 4,
+            prev_index = 6,
+            prev_term = 3,
+            count = 0,
+            leader_commit = 5
+        );
+        rpc_recv!(peer, 8_u64, "RequestVote", 2, last_index = 1, last_term = 1);
+        rpc_reply!(peer, 8, granted = true, msg_term = 4);
+        rpc_return!(peer, 8, "ok", granted = true);
         reply_used!(peer, "count vote");
         rpc_return!(peer, 9, "timeout");
         reply_used!(peer, 8, "late");
@@ -175,7 +185,7 @@ fn ids_terms_and_indexes_are_read_back_as_such() {
         log_append!(peer, 5_i32, [LogEntry { term: 3, digest: 70_i32 }]);
         persist!(peer, 4_u8, Some(-1), 5_usize);
         invariant!(peer, "a", true);
-        event!(peer, VarWrite { "var": 1, "value": -7, "version": 2 });
+        event!(peer, VarWrite, var = 1, value = -7, version = 2);
     });
     let Body::Vote(vote) = trace.the(Kind::Vote).body() else { panic!("a vote") };
     assert_eq!(vote.candidate, Some(Id::Number(2)));
@@ -207,7 +217,7 @@ fn each_event_knows_the_line_that_wrote_it() {
         invariant!(peer, "true", true); // line: invariant
         rpc_return!(peer, 1, "ok"); // line: rpc.return
         reply_used!(peer, "look"); // line: reply.used
-        event!(peer, Snapshot { "last_index": 1, "last_term": 1, "how": "taken" }); // line: snapshot
+        event!(peer, Snapshot, last_index = 1, last_term = 1, how = "taken"); // line: snapshot
         peer.stop("returned"); // line: peer.stop
         test.end(Ok(())); // line: test.end
     });

@@ -7,7 +7,7 @@
 //! - A [`Picture`]: the time to build it, and its number of blocks and arrows.
 //! - A whole frame of a 1600 x 900 point window, from the state to triangles, without a graphics driver: the time, and
 //!   the number of shapes.
-//! - The same frame with the cluster state panel open, while the cursor jumps to another event in every frame.
+//! - One step of dragging the cursor: the same frame, with the log and the cluster at another time in each.
 //! - The same frame with 100,000 witnesses (events that findings cite).
 //! - Scrolling through 12, 1,000 and 50,000 lanes.
 //!
@@ -96,7 +96,7 @@ struct Cost {
     placed: usize,
     /// The frame time while panning, and while zooming.
     frames: [Duration; 2],
-    /// The frame time while the cursor moves with the cluster state open. Zero for a trace without Raft state.
+    /// The time of one step of dragging the cursor. Zero for a trace without Raft state.
     cursor: Duration,
     shapes: usize,
 }
@@ -264,28 +264,27 @@ fn window(app: &mut App) -> impl FnMut(&mut App) -> (usize, Vec<ClippedPrimitive
     build
 }
 
-/// A frame that selects another of the visible events, with the cluster state open. Long jumps defeat any cache.
+/// One step of dragging the cursor, with the log and the cluster following. Long jumps defeat any cache.
 fn cursor(name: &str, app: &mut App) -> Duration {
-    let (before, loaded) = (app.state.clone(), app.loaded.as_ref().expect("it was opened"));
-    let times = loaded.scene.times(loaded.run.trace());
-    let [first, end] = [before.view.begin, before.view.end].map(|at| times.first_since(at).0);
-    if !app.state.shows_cluster(loaded) {
-        app.state.apply(&Command::ToggleCluster, Some(loaded));
-    }
+    let (before, view) = (app.state.clone(), app.state.view);
     let (mut build, mut position) = (window(app), 0.0);
     let mut jump = || {
         position = (position + 0.618) % 1.0;
-        let event = EventId(first + (f64::from(end - first) * position) as u32);
-        app.state.apply(&Command::Select(event), app.loaded.as_ref());
+        let at = view.begin + (view.length() as f64 * position) as i64;
+        app.state.apply(&Command::MoveCursor(at), app.loaded.as_ref());
         black_box(build(app));
     };
-    // The first selections rasterize the glyphs of the panels.
+    // The first steps rasterize the glyphs of the panels.
     (0..8).for_each(|_| jump());
     let [median, slow] = median_and_slow(jump);
     let loaded = app.loaded.as_ref().expect("it was opened");
-    assert!(app.state.shows_cluster(loaded) && app.state.cluster_state(loaded, 80).is_some(), "the panel is empty");
+    assert!(app.state.cluster_state(loaded).is_some(), "the panel is empty");
     app.state = before;
-    println!("  {name:<10} {:8.3} ms a frame that moves the cursor (target 4; one in ten {:.3})", ms(median), ms(slow));
+    println!(
+        "  {name:<10} {:8.3} ms a step of dragging the cursor (target 16; one in ten {:.3})",
+        ms(median),
+        ms(slow)
+    );
     median
 }
 

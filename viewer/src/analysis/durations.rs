@@ -7,9 +7,11 @@ mod cells;
 mod tests;
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use peerscope_detect::facts::{Facts, WaitOn};
+use peerscope_report::words::answers::{Answers, Fate};
 use peerscope_trace::model::{Dense, EventId, LockId, RpcId};
 use peerscope_trace::value::Id;
 use peerscope_trace::vocabulary::Kind;
@@ -25,6 +27,8 @@ const SAMPLE: usize = 200;
 pub(crate) enum Listing {
     /// RPCs and spans.
     Calls,
+    /// The RPCs that are known to have got no reply.
+    FailedCalls,
     Holds,
     Waits,
 }
@@ -34,6 +38,16 @@ pub(crate) enum Listing {
 pub(crate) struct Order {
     pub(crate) column: Column,
     pub(crate) is_descending: bool,
+}
+
+impl Listing {
+    /// The order of the rows until the user chooses one. A failed call lasts as long as its timeout, which says little.
+    pub(crate) fn first_order(self) -> Order {
+        match self {
+            Listing::FailedCalls => Order { column: Column::Start, is_descending: false },
+            Listing::Calls | Listing::Holds | Listing::Waits => Order::default(),
+        }
+    }
 }
 
 impl Default for Order {
@@ -89,13 +103,15 @@ impl End {
 }
 
 /// A row of a table.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Operation {
     pub(crate) subject: Subject,
     pub(crate) begin: EventId,
     pub(crate) end: End,
     /// How long it is known to last.
     ns: Option<u64>,
+    /// Why a call got no reply.
+    pub(crate) failure: Option<Arc<str>>,
 }
 
 /// The rows of a table, in order.
@@ -116,6 +132,10 @@ impl Durations {
                 list.add_rpcs();
                 list.add_spans();
             }
+            Listing::FailedCalls => {
+                list.add_rpcs();
+                list.rows.retain(|row| row.failure.is_some());
+            }
             Listing::Holds => list.add_holds(),
             Listing::Waits => list.add_waits(),
         }
@@ -123,7 +143,8 @@ impl Durations {
         rows.sort_unstable_by_key(|row| (Reverse(row.ns), row.begin));
         // The row that began last has the time with the most digits.
         let sample = rows.iter().take(SAMPLE).chain(rows.iter().max_by_key(|row| row.begin));
-        let sample = Vec::from_iter(sample);
+        let wordiest = rows.iter().max_by_key(|row| row.failure.as_deref().map(str::len));
+        let sample = Vec::from_iter(sample.chain(wordiest));
         let letters = Column::ALL.map(|column| {
             let texts = sample.iter().map(|row| column.text(facts, row, wish.clock));
             texts.map(|text| text.chars().count()).max().unwrap_or(0)
@@ -148,6 +169,10 @@ struct List<'f, 't> {
 
 impl List<'_, '_> {
     fn add_rpcs(&mut self) {
+        let trace = self.facts.trace();
+        let answers = Answers::new(self.facts, self.wish.clock == Clock::Simulated);
+        // Many calls fail for the same reason, whose text they share.
+        let mut failures: HashSet<Arc<str>> = HashSet::new();
         for rpc in self.facts.rpcs().all() {
             let Some(begin) = rpc.first_step() else { continue };
             let end = match rpc.return_ {
@@ -156,7 +181,13 @@ impl List<'_, '_> {
                 Some(_) if rpc.send.is_none() || rpc.ambiguous => End::Untimed,
                 Some(end) => End::At(end),
             };
-            self.add(Subject::Rpc(rpc.id), begin, end);
+            let Some(row) = self.add(Subject::Rpc(rpc.id), begin, end) else { continue };
+            let delivery = answers.delivery(rpc.id);
+            if !matches!(delivery.fate, Fate::Answered | Fate::Canceled | Fate::Pending | Fate::Unknown) {
+                let text: Arc<str> = delivery.describe(trace).into();
+                row.failure = Some(failures.get(&text).cloned().unwrap_or(text));
+                failures.extend(row.failure.clone());
+            }
         }
     }
 
@@ -214,15 +245,18 @@ impl List<'_, '_> {
         }
     }
 
-    fn add(&mut self, subject: Subject, begin: EventId, end: End) {
+    /// Returns the new row, unless the user has filtered it out.
+    fn add(&mut self, subject: Subject, begin: EventId, end: End) -> Option<&mut Operation> {
         let Wish { events, peer, term, .. } = self.wish;
         let first = self.facts.trace().event(begin);
         let is_in_range = events.as_ref().is_none_or(|events| events.contains(&begin.0));
         let is_of_peer = peer.is_none_or(|peer| first.peer() == Some(peer));
         let is_in_term = term.is_none_or(|term| first.term().is_some_and(|own| own.0 == term));
-        if is_in_range && is_of_peer && is_in_term {
-            self.rows.push(Operation { subject, begin, end, ns: self.length(begin, end) });
+        if !(is_in_range && is_of_peer && is_in_term) {
+            return None;
         }
+        self.rows.push(Operation { subject, begin, end, ns: self.length(begin, end), failure: None });
+        self.rows.last_mut()
     }
 
     fn length(&self, begin: EventId, end: End) -> Option<u64> {
@@ -262,7 +296,7 @@ fn sort(rows: &mut [Operation], facts: &Facts<'_>, order: Order, clock: Clock) {
 fn sort_by_text(rows: &mut [Operation], is_descending: bool, text: impl Fn(&Operation) -> String) {
     let mut groups: HashMap<String, Vec<Operation>> = HashMap::new();
     for row in rows.iter() {
-        groups.entry(text(row)).or_default().push(*row);
+        groups.entry(text(row)).or_default().push(row.clone());
     }
     let mut groups = Vec::from_iter(groups);
     groups.sort_unstable_by(|(one, _), (other, _)| natural(one).cmp(&natural(other)));

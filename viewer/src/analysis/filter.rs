@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 
-use peerscope_report::report::log::{by_column, filed_term};
+use peerscope_report::report::log::{self, by_column};
 use peerscope_report::words::filter::hints;
 use peerscope_trace::model::{EventId, PeerId, TestId, Trace};
 
 use crate::analysis::found::Found;
+use crate::analysis::likeness::Likeness;
 use crate::analysis::search::Search;
 use crate::data::classes::Class;
 use crate::data::run::Run;
@@ -30,6 +31,8 @@ pub(crate) struct Filter {
     /// For each [`Facet`], the toggles that are off. Their names stay valid when the run is reloaded.
     pub(crate) hidden: [BTreeSet<String>; 2],
     pub(crate) term: Option<u64>,
+    /// The lines that are left out of the log. The timeline keeps them.
+    pub(crate) hidden_lines: BTreeSet<Likeness>,
 }
 
 impl Filter {
@@ -57,9 +60,9 @@ pub(crate) struct Toggle {
     /// Escaped for display.
     pub(crate) name: String,
     pub(crate) peer: Option<PeerId>,
-    /// Whether it has any of the user's lines, whatever the filter.
+    /// Whether it has any printed lines, whatever the filter.
     pub(crate) has_lines: bool,
-    /// How many of its events, and of its user's lines, match while it is on.
+    /// How many of its events, and of its printed lines, match while it is on.
     pub(crate) events: usize,
     pub(crate) lines: usize,
 }
@@ -69,6 +72,8 @@ pub(crate) struct Toggle {
 pub(crate) struct Log {
     pub(crate) events: Vec<EventId>,
     pub(crate) peers: Vec<PeerId>,
+    /// How many more rows it has without [`Filter::hidden_lines`].
+    pub(crate) hidden: usize,
 }
 
 /// What a filter leaves of a run.
@@ -79,9 +84,10 @@ pub(crate) struct Filtered {
     pub(crate) found: Found,
     /// As in `peerscope log`, the simulator and the tester appear only if there is a query.
     pub(crate) all_lines: Log,
-    pub(crate) own_lines: Log,
-    /// Whether any of the user's lines matches the query, whatever the toggles.
-    pub(crate) has_own_lines: bool,
+    /// What `--log` prints.
+    pub(crate) printed_lines: Log,
+    /// Whether those are listed unless the user chooses. The toggles do not change it.
+    pub(crate) prefers_printed: bool,
     /// For each [`Facet`].
     pub(crate) toggles: [Vec<Toggle>; 2],
     /// All terms of the run, in ascending order.
@@ -113,7 +119,7 @@ impl Filtered {
             let is_in_log = is_in_test && !(class.is_plumbing && query.is_empty());
             Tally { class, names, is_on, is_in_log, is_matched: false, hits: 0 }
         }));
-        let is_in_term = |event| filter.term.is_none_or(|term| filed_term(trace.event(event)) == Some(term));
+        let is_in_term = |event| filter.term.is_none_or(|term| log::is_in_term(trace.event(event), term));
         for event in hits {
             let tally = &mut tallies[classes.of(*event)];
             tally.is_matched = true;
@@ -126,7 +132,15 @@ impl Filtered {
             let kept = classes.all.iter().zip(&is_kept).filter(|(_, is_kept)| **is_kept);
             (events, BTreeSet::from_iter(kept.filter_map(|(class, _)| class.peer)))
         };
-        let log = |(events, peers)| Log { events, peers: by_column(trace, peers) };
+        let log = |(mut events, peers): (Vec<EventId>, _)| {
+            let before = events.len();
+            // Comparing decodes each event.
+            if !filter.hidden_lines.is_empty() {
+                events.retain(|event| !filter.hidden_lines.contains(&Likeness::of(trace.event(*event))));
+            }
+            Log { hidden: before - events.len(), events, peers: by_column(trace, peers) }
+        };
+        let has_printed = tallies.iter().any(|it| it.is_in_log && it.class.makes_log && it.is_matched);
         let matches = (!filter.is_empty()).then(|| select(|_| true)).map(|(events, peers)| Matches::new(events, peers));
         let hint = match &matches {
             Some(_) if hits.is_empty() => run.facts(|facts| hints(query, facts, query.has_text().then(|| run.texts()))),
@@ -144,8 +158,9 @@ impl Filtered {
             matches: matches.map(Arc::new),
             found,
             all_lines: log(select(|it| it.is_in_log)),
-            own_lines: log(select(|it| it.is_in_log && it.class.is_own)),
-            has_own_lines: tallies.iter().any(|it| it.is_in_log && it.class.is_own && it.is_matched),
+            printed_lines: log(select(|it| it.is_in_log && it.class.is_line)),
+            // As in the terminal, a user who names a topic or a kind wants those events.
+            prefers_printed: has_printed && !query.names_events(),
             toggles: [Facet::Peer, Facet::Topic].map(|facet| toggles(trace, &tallies, facet)),
             terms: trace.terms().into_iter().collect(),
             hint,
@@ -159,10 +174,10 @@ fn toggles(trace: &Trace, tallies: &[Tally<'_>], facet: Facet) -> Vec<Toggle> {
         let name = &names[facet as usize];
         let peer = if facet == Facet::Peer { class.peer } else { None };
         let toggle = by_name.entry(name).or_insert_with(|| Toggle { name: name.clone(), peer, ..Toggle::default() });
-        toggle.has_lines |= class.is_own;
+        toggle.has_lines |= class.is_line;
         if is_on[1 - facet as usize] {
             toggle.events += hits;
-            toggle.lines += if class.is_own { *hits } else { 0 };
+            toggle.lines += if class.is_line { *hits } else { 0 };
         }
     }
     let mut all = Vec::from_iter(by_name.into_values());

@@ -1,4 +1,4 @@
-//! The view state of the viewer: the visible time range, the selection, the open panels and the saved settings.
+//! The view state of the viewer: the visible time range, the selection, the open tab and the saved settings.
 //!
 //! User input changes it only through commands, which [`State::apply`] executes. A command that needs more than a state
 //! change, such as a file dialog, returns an [`Effect`] for the application to perform.
@@ -12,19 +12,17 @@ mod filtering;
 mod first_view;
 mod folding;
 mod following;
-mod grouping;
 mod loaded;
 mod navigation;
 mod picking;
+mod screen;
 mod selection;
 mod stepping;
 mod story;
-mod tabs;
 #[cfg(test)]
 pub(crate) mod tests;
 mod visiting;
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -38,11 +36,9 @@ pub use self::bookmarking::Noting;
 pub(crate) use self::causes::tests::finding;
 pub use self::causes::{Chains, Told, told};
 use self::folding::Folding;
-pub use self::grouping::{FindingGroup, Grouping, Line, lines};
 pub use self::loaded::Loaded;
 use self::navigation::History;
 use self::stepping::Stepped;
-use self::tabs::Tabs;
 use self::visiting::Visited;
 use crate::analysis::filter::Filter;
 use crate::analysis::found::Found;
@@ -50,7 +46,7 @@ use crate::analysis::statistics::Counted;
 use crate::control::bookmarks::Bookmark;
 use crate::control::command::Command;
 use crate::control::recent::Recent;
-use crate::control::view::View;
+use crate::control::tab::Tab;
 use crate::data::comparison::Position;
 use crate::render::arrangement::Arrangement;
 use crate::render::layout::{Folded, Layout};
@@ -69,54 +65,33 @@ pub enum Theme {
     Dark,
 }
 
-/// The settings that are saved between sessions.
+/// The settings that are saved between sessions. Stored fields that are not among these are ignored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
     /// Light or dark.
     pub theme: Theme,
-    /// Whether the findings are shown.
-    pub findings: bool,
-    /// Whether the details are shown.
-    pub details: bool,
-    /// Whether the table of events is shown.
-    pub events: bool,
-    /// Whether the wait-for graph is shown.
-    pub waiting: bool,
-    /// Whether the statistics on the durations of calls, waits and holds are shown.
-    pub statistics: bool,
-    /// Whether the user has switched the log on. A run without a story then opens on it.
-    pub log: bool,
-    /// Whether the arrows of messages are shown.
-    pub arrows: bool,
-    /// Whether the arrows include routine heartbeats.
-    pub heartbeats: bool,
     /// The recently opened traces, most recent first.
     pub recent: Vec<Recent>,
     /// Whether everything outside the selected event's causal past is dimmed.
     pub past: bool,
-    /// Whether the edges between tasks (spawns, wakeups and handoffs) are shown.
-    pub edges: bool,
-    /// The property by which findings are grouped.
-    pub grouping: Grouping,
+    /// The timeline's thousandths of the height, once the user has dragged its divider.
+    pub timeline_share: Option<u16>,
+    /// The same for the tabs and the width.
+    pub tabs_share: Option<u16>,
+    /// Whether the log has one column for all peers, rather than one for each.
+    pub is_log_merged: bool,
 }
 
 impl Default for Settings {
     fn default() -> Self {
         Settings {
             theme: Theme::System,
-            findings: true,
-            details: true,
-            events: false,
-            waiting: false,
-            statistics: false,
-            log: false,
-            arrows: true,
-            heartbeats: true,
             past: false,
             recent: Vec::new(),
-            edges: true,
-            grouping: Grouping::Cause,
+            timeline_share: None,
+            tabs_share: None,
+            is_log_merged: false,
         }
     }
 }
@@ -134,14 +109,12 @@ pub struct State {
     pub strip: (f32, f32),
     /// The selected event.
     pub event: Option<EventId>,
-    /// The index of the lane on which the event was selected. The arrow keys move along it. The event alone does not
-    /// determine it, because a lock event appears on both its task's lane and the lock's.
+    /// The index of the lane on which the event was selected. The event alone does not determine it, because a lock
+    /// event appears on both its task's lane and the lock's.
     pub lane: Option<usize>,
     /// The index of the selected finding in the report.
     pub finding: Option<usize>,
-    /// The titles of the collapsed groups of findings.
-    pub folded_findings: Arc<BTreeSet<String>>,
-    /// The marked position on the axis, in ns.
+    /// The place of the cursor on the axis, in ns, if it is not at the selection.
     pub moment: Option<i64>,
     /// The range that the user marked for measuring or zooming.
     pub range: Option<Span>,
@@ -162,16 +135,12 @@ pub struct State {
     pub arranged: Arrangement,
     /// The rows that result from the folding and the arrangement.
     pub layout: Layout,
-    /// Whether only the lanes of the selected finding are shown.
-    pub alone: bool,
     /// Whether the trace is still being written.
     pub live: bool,
     /// Whether the view follows the end of the growing trace.
     pub at_end: bool,
     /// Whether the command palette is shown.
     pub palette: bool,
-    /// Whether the user has opened or closed the cluster state; until then, the selected finding decides.
-    pub cluster: Option<bool>,
     /// Whether the list of keyboard shortcuts is shown.
     pub help: bool,
     /// Whether the legend is shown.
@@ -180,26 +149,29 @@ pub struct State {
     pub resting: Option<(f32, f32)>,
     /// Whether the user has navigated or selected anything since the run was opened.
     pub touched: bool,
-    /// Whether the source pane is shown. It is remembered separately, because fields cannot be added to [`Settings`].
-    pub(crate) shows_source: bool,
-    pub(crate) tabs: Tabs,
-    /// What the user wants in the middle of the window. [`State::main_view`] returns what is there.
-    preferred: View,
+    /// The open tab.
+    pub tab: Tab,
+    /// Whether that also has the timeline's space.
+    pub is_enlarged: bool,
+    /// The height that the timeline of this run asks for, in points.
+    pub(crate) wanted_height: f32,
+    /// The event that the cursor was put on, among all that share the time of `moment`.
+    exact_cursor: Option<(i64, EventId)>,
+    /// The log index that the user has picked. It counts while the event that wrote its entry is selected.
+    entry: Option<(EventId, u64)>,
     /// The diagram that the user has asked for. It takes the place of the finding's story.
     pub(crate) question: Option<Question>,
     /// The page of the comparison with the passing run.
     pub(crate) comparison: Position,
     pub(crate) filter: Filter,
     /// Whether the log has only the user's lines. Until the user chooses, it does if any of them match.
-    wants_own_lines: Option<bool>,
+    wants_printed_lines: Option<bool>,
     stepped: Option<Stepped>,
     visited: Option<Visited>,
     /// Whether the range was marked more recently than anything was selected.
     is_range_last: bool,
     folding: Folding,
     history: History,
-    /// The steps taken with [`Command::CameFrom`], as pairs of origin and destination, so that they can be retraced.
-    trail: Vec<(EventId, EventId)>,
     /// The axis that `view` refers to.
     axis: Axis,
     /// The view to restore once the scene for its axis is ready, after history navigation to another axis.
@@ -215,14 +187,18 @@ pub enum Effect {
     AskForFiles,
     /// Ask for a folder, and open it.
     AskForFolder,
-    /// Ask where to save a picture of the main view.
+    /// Ask where to save a picture of the timeline or of the open tab.
     SavePicture,
     /// Open these files or folders.
     Open(Vec<PathBuf>),
     /// Reload the open files, or retry those that could not be opened.
     Reload,
-    /// Show or hide the search bar.
-    ToggleSearch,
+    /// Save the run as one file for someone else.
+    Share,
+    /// Give the filter's field the focus.
+    EditFilter,
+    /// Remove the filter, and the text of its field.
+    ClearFilter,
     /// Go to the next or previous search match.
     Hit {
         /// Whether to go to the next match rather than the previous one.
@@ -230,6 +206,8 @@ pub enum Effect {
     },
     /// Start or stop following the end of a growing trace.
     Follow,
+    /// Start following it, if the trace is still growing.
+    FollowIfGrowing,
     /// Open the input field of the lane filter.
     AskForLanes,
     /// Bookmark the time under the pointer.
@@ -261,7 +239,6 @@ impl State {
             event: None,
             lane: None,
             finding: None,
-            folded_findings: Arc::default(),
             moment: None,
             range: None,
             between: None,
@@ -272,28 +249,27 @@ impl State {
             collapsed: Folded::default(),
             arranged: Arrangement::default(),
             layout: Layout::default(),
-            alone: false,
             live: false,
             at_end: false,
             palette: false,
-            cluster: None,
             help: false,
             legend: false,
             resting: None,
             touched: false,
-            shows_source: true,
-            tabs: Tabs::default(),
-            preferred: View::Timeline,
+            tab: Tab::default(),
+            is_enlarged: false,
+            wanted_height: 0.0,
+            exact_cursor: None,
+            entry: None,
             question: None,
             comparison: Position::default(),
             filter: Filter::default(),
-            wants_own_lines: None,
+            wants_printed_lines: None,
             stepped: None,
             visited: None,
             is_range_last: false,
             folding: Folding::default(),
             history: History::default(),
-            trail: Vec::new(),
             axis: Axis::default(),
             coming: None,
             around: Vec::new(),
@@ -304,12 +280,15 @@ impl State {
     /// not fit the strip, the peers are collapsed as soon as its height is known.
     pub fn opened(&mut self, loaded: &Loaded) {
         let (settings, strip, help, legend) = (self.settings.clone(), self.strip, self.help, self.legend);
-        let (live, at_end, palette, shows_source) = (self.live, self.at_end, self.palette, self.shows_source);
+        let live = self.live;
+        let at_end = self.at_end;
+        let palette = self.palette;
         let axis = loaded.scene.axis();
         let filter = Filter { query: self.filter.query.clone(), ..Filter::default() };
-        let tabs = self.tabs.for_next_run();
         *self = State {
-            tabs,
+            tab: Tab::default(),
+            is_enlarged: self.is_enlarged,
+            wanted_height: screen::wanted_height(loaded),
             filter,
             strip,
             help,
@@ -318,7 +297,6 @@ impl State {
             live,
             at_end,
             axis,
-            shows_source,
             ..State::new(settings)
         };
         self.view = navigation::whole(&loaded.scene);
@@ -358,25 +336,29 @@ impl State {
     pub fn apply(&mut self, command: &Command, loaded: Option<&Loaded>) -> Option<Effect> {
         match command {
             Command::AskForFolder => return Some(Effect::AskForFolder),
-            Command::ToggleSource => self.shows_source ^= true,
-            Command::ToggleStory => return self.toggle_view(View::Story, loaded?),
-            Command::ToggleFullLog if self.preferred == View::Log && self.is_alone(loaded?) => {
-                return self.show(View::Timeline, loaded?);
-            }
-            Command::ToggleFullLog => return self.show(View::Log, loaded?),
             Command::OpenTab(tab) => return self.open_tab(*tab, loaded?),
-            Command::CloseTab(tab) => return self.close_tab(*tab, loaded?),
-            Command::ResetLayout => self.reset_tabs(),
-            Command::Alone(is_alone) => self.tabs.is_alone = *is_alone,
+            Command::NextTab => return self.open_next_tab(loaded?),
+            Command::ToggleEnlarged => self.is_enlarged ^= true,
+            Command::ResizeTimeline(share) => self.settings.timeline_share = Some(*share),
+            Command::ResizeTabs(share) => self.settings.tabs_share = Some(*share),
+            Command::MoveCursor(place) => self.drag_cursor(*place, loaded?),
+            Command::SelectEntry(written, index) => self.select_entry(*written, *index, loaded?),
+            Command::CursorTo(event) => self.put_cursor_on(*event, loaded?),
+            Command::NextEvent
+            | Command::PreviousEvent
+            | Command::NextPage
+            | Command::PreviousPage
+            | Command::FirstLine
+            | Command::LastLine => return self.step_in_list(command, loaded?),
             Command::ShowInLog => return self.show_in_log(loaded?),
+            Command::HideAlike => self.hide_alike(loaded?),
+            Command::ShowHiddenLines => self.show_hidden_lines(),
             Command::HideNamed(facet, name) => self.hide_named(*facet, name),
             Command::KeepOnly(facet, name) => self.keep_only(*facet, name, loaded?),
-            Command::ToggleComparison => return self.toggle_view(View::Comparison, loaded?),
             Command::Compare(position) => self.comparison = *position,
             Command::NextDifference => return self.step_difference(1, loaded?),
             Command::PreviousDifference => return self.step_difference(-1, loaded?),
             Command::SelectStep(row) => self.select_step(*row, loaded?),
-            Command::ShowView(view) => return self.show(*view, loaded?),
             Command::DrawPast => return self.draw_past(loaded?),
             Command::DrawRange => return self.draw_range(loaded?),
             Command::Page(page) => self.question.as_mut()?.page = *page,
@@ -384,8 +366,8 @@ impl State {
                 let question = self.question.as_mut()?;
                 (question.has_internals, question.page) = (!question.has_internals, 0);
             }
-            Command::ToggleOwnLines => self.wants_own_lines = Some(!self.shows_own_lines(loaded?)),
-            Command::ToggleColumns => self.tabs.is_log_merged ^= true,
+            Command::TogglePrintedLines => self.wants_printed_lines = Some(!self.shows_printed_lines(loaded?)),
+            Command::ToggleColumns => self.settings.is_log_merged ^= true,
             Command::KeepTerm(term) => self.set_filter(Filter { term: *term, ..self.filter.clone() }),
             Command::Switch(facet, _) | Command::Solo(facet, _) | Command::SwitchAllOn(facet) => {
                 self.switch(command, *facet, loaded?.filtered.as_ref()?);
@@ -393,8 +375,6 @@ impl State {
             Command::SelectLine(line) => self.select_line(*line, loaded?),
             Command::ListExecutions => return self.show_executions(loaded?),
             Command::SelectExecution(index) => self.select_execution(*index, loaded?),
-            Command::NextExecution => return self.step_to_execution(loaded?, true),
-            Command::PreviousExecution => return self.step_to_execution(loaded?, false),
             // These only start or end a process, which the application does.
             Command::ListVisibleRange
             | Command::CloseExecutions
@@ -406,24 +386,14 @@ impl State {
             | Command::PreviousStatement
             | Command::SelectStatement(_)
             | Command::GoToWriter(..) => return self.go_to_statement(command, loaded?),
-            _ => return self.apply_in_view(command, loaded),
-        }
-        None
-    }
-
-    /// Executes a command whose meaning depends on the main view, or that may need another one.
-    fn apply_in_view(&mut self, command: &Command, loaded: Option<&Loaded>) -> Option<Effect> {
-        if loaded.is_some_and(|loaded| self.step_in_list(command, loaded)) {
-            return None;
-        }
-        self.choose_view_for(command);
-        match command {
             Command::AskForFiles => return Some(Effect::AskForFiles),
             Command::SavePicture => return Some(Effect::SavePicture),
             Command::Open(paths) => return Some(Effect::Open(paths.clone())),
             Command::Reload => return Some(Effect::Reload),
             Command::Quit => return Some(Effect::Quit),
-            Command::ToggleSearch => return loaded.map(|_| Effect::ToggleSearch),
+            Command::Share => return loaded.map(|_| Effect::Share),
+            Command::EditFilter => return loaded.map(|_| Effect::EditFilter),
+            Command::ClearFilter => return loaded.map(|_| Effect::ClearFilter),
             Command::NextHit => return loaded.map(|_| Effect::Hit { forward: true }),
             Command::PreviousHit => return loaded.map(|_| Effect::Hit { forward: false }),
             Command::ToggleFollow => return loaded.map(|_| Effect::Follow),
@@ -431,22 +401,9 @@ impl State {
             Command::NextAxis => return loaded.map(|_| Effect::NextAxis),
             Command::Copy => return loaded.map(|_| Effect::Copy),
             Command::OpenSource => return loaded.map(|_| Effect::OpenSource),
-            Command::ToggleFindings => self.settings.findings ^= true,
-            Command::ToggleDetails => self.settings.details ^= true,
-            Command::ToggleEvents => self.settings.events ^= true,
-            Command::ToggleWaiting => self.settings.waiting ^= true,
-            Command::ToggleStatistics => self.settings.statistics ^= true,
-            Command::ToggleLog => return self.toggle_log(loaded),
-            Command::ToggleCluster => self.cluster = Some(!self.shows_cluster(loaded?)),
             Command::Count(counted) => self.counted = *counted,
             Command::ShowFound(found) => self.found = found.clone(),
-            Command::ToggleArrows => self.settings.arrows ^= true,
-            Command::ToggleHeartbeats => self.settings.heartbeats ^= true,
             Command::TogglePast => self.toggle_past(loaded),
-            Command::ToggleEdges => self.settings.edges ^= true,
-            Command::NextGrouping => self.group_findings(self.settings.grouping.next()),
-            Command::GroupFindings(by) => self.group_findings(*by),
-            Command::ToggleFindingGroup(group) => self.toggle_findings_of(group),
             // Only one overlay is open at a time.
             Command::ToggleHelp => (self.help, self.legend, self.palette) = (!self.help, false, false),
             Command::ToggleLegend => (self.help, self.legend, self.palette) = (false, !self.legend, false),
@@ -461,7 +418,6 @@ impl State {
             Command::Bookmark
             | Command::BookmarkAt(_)
             | Command::NextBookmark
-            | Command::PreviousBookmark
             | Command::GoToBookmark(_)
             | Command::EditNote(_)
             | Command::WriteNote(_)

@@ -1,75 +1,52 @@
-//! Defines [`Tab`], the panels of the window.
+//! Defines [`Tab`], what the pane below the timeline can show.
 
-use serde::{Deserialize, Serialize};
-
-/// A panel. Its name is part of the stored layout, and must not change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// A page of the pane below the timeline.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Tab {
-    Story,
-    Timeline,
+    /// The events, in a column for each peer.
+    #[default]
     Log,
+    /// A sequence diagram.
+    Story,
+    /// The code of the selection.
+    Source,
+    /// The table of calls.
+    Calls,
+    /// The tables of holds and waits.
+    Locks,
+    /// What each task waits for.
+    Waiting,
     /// The failing run beside a passing one.
     Comparison,
-    Findings,
-    Details,
-    Events,
-    Waiting,
-    Statistics,
-    Cluster,
-    Source,
-    /// A tab that earlier releases had. It is removed from a stored layout, and never shown.
-    #[serde(rename = "LogByPeer")]
-    Retired,
 }
 
 impl Tab {
-    /// In the order of the menu.
-    pub(crate) const ALL: [Tab; 11] = [
-        Tab::Story,
-        Tab::Timeline,
-        Tab::Log,
-        Tab::Comparison,
-        Tab::Findings,
-        Tab::Details,
-        Tab::Events,
-        Tab::Waiting,
-        Tab::Statistics,
-        Tab::Cluster,
-        Tab::Source,
-    ];
+    /// From left to right.
+    pub(crate) const ALL: [Tab; 7] =
+        [Tab::Log, Tab::Story, Tab::Source, Tab::Calls, Tab::Locks, Tab::Waiting, Tab::Comparison];
 
     pub(crate) fn title(self) -> &'static str {
         match self {
-            Tab::Story => "Story",
-            Tab::Timeline => "Timeline",
             Tab::Log => "Log",
-            Tab::Comparison => "Comparison",
-            Tab::Findings => "Findings",
-            Tab::Details => "Details",
-            Tab::Events => "Events",
-            Tab::Waiting => "Wait-for graph",
-            Tab::Statistics => "Statistics",
-            Tab::Cluster => "Cluster state",
+            Tab::Story => "Story",
             Tab::Source => "Source",
-            Tab::Retired => "",
+            Tab::Calls => "Calls",
+            Tab::Locks => "Locks",
+            Tab::Waiting => "Tasks",
+            Tab::Comparison => "Comparison",
         }
     }
 
     /// The text of its tooltip.
     pub(crate) fn about(self) -> &'static str {
         match self {
+            Tab::Log => "What the peers did and printed",
             Tab::Story => "A sequence diagram of the finding, the event or the time range",
-            Tab::Timeline => "Roles, messages, tasks and locks over time",
-            Tab::Log => "What the peers have printed, in one column or in one for each",
-            Tab::Comparison => "The failing run beside a passing one",
-            Tab::Findings => "The bugs that were found, and what could not be checked",
-            Tab::Details => "The fields of the selected event",
-            Tab::Events => "A table of all events that match the filter",
-            Tab::Waiting => "Which task waits for which, at the selected event",
-            Tab::Statistics => "The slowest calls, and the longest holds of locks and waits for them",
-            Tab::Cluster => "Each peer's Raft variables and log, at the selected event",
             Tab::Source => "The code of the selected event or finding",
-            Tab::Retired => "",
+            Tab::Calls => "The slowest calls, and those that failed",
+            Tab::Locks => "The longest holds of locks, and the longest waits for them",
+            Tab::Waiting => "What each task is stuck on, at the cursor",
+            Tab::Comparison => "The failing run beside a passing one",
         }
     }
 }

@@ -4,16 +4,20 @@
 use std::collections::HashMap;
 
 use peerscope_report::plumbing::Plumbing;
+use peerscope_report::prints::DefaultLines;
 use peerscope_report::words::field;
 use peerscope_trace::model::{Dense, EventId, PeerId, TestId, Trace};
+use peerscope_trace::vocabulary::Kind;
 
 /// What the events of one class share.
 pub(crate) struct Class {
     pub(crate) test: Option<TestId>,
     pub(crate) peer: Option<PeerId>,
     pub(crate) topic: String,
-    /// Whether they are the user's own lines.
-    pub(crate) is_own: bool,
+    /// Whether `--log` prints them: the user's own lines, and new roles, restarts and faults.
+    pub(crate) is_line: bool,
+    /// Whether they are the user's own lines or roles. The other lines alone make no log.
+    pub(crate) makes_log: bool,
     /// Whether they belong to the simulator or the tester.
     pub(crate) is_plumbing: bool,
 }
@@ -26,12 +30,16 @@ pub(crate) struct Classes {
 impl Classes {
     pub(crate) fn new(trace: &Trace) -> Classes {
         let plumbing = Plumbing::of(trace);
-        let (mut all, mut numbers) = (Vec::new(), HashMap::new());
+        let mut lines = DefaultLines::new(plumbing);
+        let mut all = Vec::new();
+        let mut numbers = HashMap::new();
         let of_event = Vec::from_iter(trace.events().map(|event| {
-            let key @ (test, peer, topic, is_own, is_plumbing) =
-                (event.test(), event.peer(), field::topic(event), plumbing.is_own_line(event), plumbing.hides(event));
+            let is_line = lines.has(event);
+            let makes_log = is_line && (event.kind() == Some(Kind::Role) || plumbing.is_own_line(event));
+            let key = (event.test(), event.peer(), field::topic(event), is_line, makes_log, plumbing.hides(event));
             *numbers.entry(key).or_insert_with(|| {
-                all.push(Class { test, peer, topic: topic.to_owned(), is_own, is_plumbing });
+                let (test, peer, topic, .., is_plumbing) = key;
+                all.push(Class { test, peer, topic: topic.to_owned(), is_line, makes_log, is_plumbing });
                 all.len() as u32 - 1
             })
         }));

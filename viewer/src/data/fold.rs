@@ -2,9 +2,9 @@
 //! are too small to see, so the cost of a frame depends on its pixels and not on the number of events.
 //!
 //! The index is a tree with 16 blocks per leaf and 4 children per inner node, which takes about 3 bytes per block. Each
-//! node summarizes its blocks: the earliest and latest start, the latest end, the longest block, the total duration,
-//! and the worst severity of any finding. A run of blocks that are all narrower than a few pixels becomes one [`Piece`]
-//! in O(log n). The piece keeps the worst severity, so a finding stays visible at every zoom level.
+//! node summarizes its blocks: the earliest and latest start, the latest end, the longest block and the total duration.
+//! A run of blocks that are all narrower than a few pixels becomes one [`Piece`]
+//! in O(log n).
 //!
 //! Runs are split at the cell boundaries of a grid that is fixed in time, so the pieces do not change while the user
 //! pans.
@@ -15,10 +15,7 @@ mod leaf;
 mod tests;
 mod walk;
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-
-use peerscope_detect::finding::Severity;
 
 pub(crate) use self::estimate::Estimate;
 use self::leaf::Leaf;
@@ -47,8 +44,7 @@ pub struct Piece {
     pub longest: u32,
     /// The total duration of its blocks, in ns. It can exceed `end - begin` if they overlap.
     pub busy: i64,
-    /// The worst severity of any finding that cites one of its blocks.
-    pub worst: Option<Severity>,
+
     /// The highest grade of its blocks; 0 unless the index was [`Fold::graded`].
     pub grade: u8,
 }
@@ -124,7 +120,7 @@ struct Node {
     /// The duration of the block `longest`, in ns.
     length: i64,
     longest: u32,
-    worst: Option<Severity>,
+
     grade: u8,
 }
 
@@ -136,8 +132,7 @@ pub struct Fold {
     leaves: Vec<Leaf>,
     /// The inner levels, from the bottom up. The last has at most [`TOP`] nodes.
     levels: Vec<Vec<Node>>,
-    /// The severities of the few blocks that findings cite, by block index.
-    marks: BTreeMap<u32, Severity>,
+
     /// The grade of each block. Empty if all are 0.
     grades: Vec<u8>,
 }
@@ -161,10 +156,10 @@ impl Fold {
             levels.push(above(below));
         }
         levels.iter_mut().for_each(Vec::shrink_to_fit);
-        Fold { len, leaves: leaves.iter().map(Leaf::new).collect(), levels, marks: BTreeMap::new(), grades: Vec::new() }
+        Fold { len, leaves: leaves.iter().map(Leaf::new).collect(), levels, grades: Vec::new() }
     }
 
-    /// Assigns a grade to each block, such as the outcome of a message. A piece gets the highest grade of its blocks.
+    /// Assigns a grade to each block, such as the priority of a role. A piece gets the highest grade of its blocks.
     pub fn graded(mut self, mut grades: Vec<u8>) -> Fold {
         if grades.iter().all(|grade| *grade == 0) {
             return self;
@@ -193,22 +188,6 @@ impl Fold {
         self.len == 0
     }
 
-    /// Gives the block at `index` this severity, unless it has a worse one.
-    pub fn mark(&mut self, index: usize, severity: Severity) {
-        if index >= self.len {
-            return;
-        }
-        let mark = self.marks.entry(index as u32).or_insert(severity);
-        *mark = severity.min(*mark);
-        if let Some(leaf) = self.leaves.get_mut(index / LEAF) {
-            leaf.worst = worse(leaf.worst, Some(severity));
-        }
-        for (nodes, level) in self.levels.iter_mut().zip(1..) {
-            let node = &mut nodes[index / width_of(level)];
-            node.worst = worse(node.worst, Some(severity));
-        }
-    }
-
     /// How many levels of nodes there are; the leaves are level 0.
     fn levels(&self) -> usize {
         if self.leaves.is_empty() { 0 } else { 1 + self.levels.len() }
@@ -230,19 +209,13 @@ impl Fold {
 
     /// Returns the summary of a single block.
     fn block(&self, index: usize, times: (i64, i64)) -> Node {
-        let worst = if self.marks.is_empty() { None } else { self.severity(index) };
-        Node { worst, grade: self.grade(index), ..Node::of_block(index as u32, times) }
+        Node { grade: self.grade(index), ..Node::of_block(index as u32, times) }
     }
 
     /// The grade of the block at `index`.
     #[inline]
     pub fn grade(&self, index: usize) -> u8 {
         self.grades.get(index).copied().unwrap_or(0)
-    }
-
-    /// The severity of the block at `index`.
-    pub fn severity(&self, index: usize) -> Option<Severity> {
-        self.marks.get(&(index as u32)).copied()
     }
 
     /// Calls `each` with the pieces to draw in `visible`, from left to right, merging blocks shorter than `smallest`
@@ -286,7 +259,7 @@ impl Node {
     fn of_block(index: u32, (begin, end): (i64, i64)) -> Node {
         let end = end.max(begin);
         let length = end.saturating_sub(begin);
-        Node { begin, last_begin: begin, end, busy: length, length, longest: index, worst: None, grade: 0 }
+        Node { begin, last_begin: begin, end, busy: length, length, longest: index, grade: 0 }
     }
 
     /// Combines two summaries. The blocks of `other` come after those of `self`.
@@ -299,13 +272,8 @@ impl Node {
             busy: self.busy.saturating_add(other.busy),
             length: self.length.max(other.length),
             longest: if is_longer { other.longest } else { self.longest },
-            worst: worse(self.worst, other.worst),
+
             grade: self.grade.max(other.grade),
         }
     }
-}
-
-/// The worse of two severities.
-pub(crate) fn worse(one: Option<Severity>, other: Option<Severity>) -> Option<Severity> {
-    one.into_iter().chain(other).min()
 }

@@ -9,9 +9,6 @@ mod look;
 #[cfg(test)]
 mod tests;
 
-use std::iter;
-
-use peerscope_detect::finding::Severity;
 use peerscope_trace::model::{ChannelId, ClientId, EventId, LockId, PeerId, TaskId, TestId, Trace, VariableId};
 use peerscope_trace::value::Term;
 
@@ -20,7 +17,6 @@ pub use self::look::Look;
 use crate::data::fold::{Fold, Piece};
 pub use crate::time::axis::Times;
 use crate::time::axis::partition;
-use crate::time::timescale::Span;
 
 /// An interval or a single event on a lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,10 +52,23 @@ pub enum Place {
     Main,
     /// A thin strip below; 0 is the uppermost.
     Strip(u8),
-    /// Step lines below the main part, which plot a peer's log length, commit index and applied index.
-    Levels,
-    /// Marks for single events, drawn over the main part. On a role lane they are drawn below everything else.
+    /// A strip below a peer's role, with a tick for each message that it sent. Lost messages have the lower half.
+    Messages {
+        /// Whether it has the lost ones.
+        is_lost: bool,
+    },
+    /// A strip below that, with the holds of all the peer's locks.
+    Locks,
+    /// Marks for single events, drawn over the main part. Below a role they take the place of the locks,
+    /// once the peer is expanded.
     Points,
+}
+
+impl Place {
+    /// Whether the track only summarizes what other lanes and the arrows show.
+    pub fn is_summary(self) -> bool {
+        matches!(self, Place::Messages { .. } | Place::Locks)
+    }
 }
 
 /// A sequence of blocks that are drawn on one line. It is stored in columns, with a level-of-detail index.
@@ -75,13 +84,11 @@ pub struct Track {
     depths: Vec<u8>,
     /// The greatest depth if block heights are proportional to depth, otherwise 0.
     deepest: u8,
-    /// The log index that each block plots. Empty unless the track is at [`Place::Levels`].
-    levels: Vec<u32>,
+    /// The labels of each block, longest first. Empty if they follow from a block's events.
+    labels: Vec<Vec<String>>,
     fold: Fold,
     /// For each role block, the event that recorded its term, or [`NO_TERM`]. Empty for other tracks.
     terms: Vec<u32>,
-    /// Whether any blocks overlap, as happens with deeply nested holds or with inconsistent clocks.
-    overlaps: bool,
 }
 
 /// Marks a block whose term was not recorded.
@@ -90,6 +97,7 @@ const NO_TERM: u32 = u32::MAX;
 /// The priority of a role when blocks that are too small to draw are merged.
 fn weight(look: Look) -> u8 {
     match look {
+        Look::TwoLeaders => 5,
         Look::Leader => 4,
         Look::Candidate => 3,
         Look::PreCandidate => 2,
@@ -115,10 +123,9 @@ impl Track {
             looks,
             depths,
             deepest: 0,
-            levels: Vec::new(),
+            labels: Vec::new(),
             fold: Fold::default(),
             terms: Vec::new(),
-            overlaps: blocks.windows(2).any(|pair| pair[0].end.is_none_or(|end| end > pair[1].begin)),
         };
         track.fold = Fold::new(track.len(), |index| track.times(times, index));
         track
@@ -143,58 +150,40 @@ impl Track {
         self
     }
 
-    /// Adds a log index for each block, which sets its height. A block whose index is lower than that of the adjoining
-    /// block before it gets a grade, so that a decrease is visible at every zoom level.
-    pub fn with_levels(mut self, levels: Vec<u32>) -> Track {
-        let decreases =
-            |(index, pair): (usize, &[u32])| pair[1] < pair[0] && self.end(index) == Some(self.begins[index + 1]);
-        let grades = iter::once(0).chain(levels.windows(2).enumerate().map(|pair| u8::from(decreases(pair)))).collect();
-        self.fold = self.fold.graded(grades);
-        self.levels = levels;
-        self.levels.shrink_to_fit();
+    /// Adds the labels of each block, for blocks that describe a state which no single event records.
+    pub fn with_labels(mut self, labels: Vec<Vec<String>>) -> Track {
+        self.labels = labels;
         self
     }
 
-    /// The log index that the block at `index` plots, if this track plots one.
-    pub fn level(&self, index: usize) -> Option<u32> {
-        self.levels.get(index).copied()
+    /// Returns the index of the block of `piece` that is nearest to the time `at`.
+    pub fn nearest(&self, times: Times<'_>, piece: Piece, at: i64) -> usize {
+        let first = piece.first as usize;
+        let begun = partition(piece.count as usize, |offset| self.times(times, first + offset).0 <= at);
+        let distance = |index: &usize| {
+            let (begin, end) = self.times(times, *index);
+            at.abs_diff(at.clamp(begin, end))
+        };
+        let neighbors = first + begun.saturating_sub(1)..first + (begun + 1).min(piece.count as usize);
+        neighbors.min_by_key(distance).unwrap_or(first)
     }
 
-    /// The latest log index known at time `at`, in ns.
-    pub fn level_at(&self, times: Times<'_>, at: i64) -> Option<u32> {
-        let known = partition(self.levels.len(), |index| times.at(self.begins[index]) <= at);
-        known.checked_sub(1).map(|last| self.levels[last])
-    }
-
-    /// Returns the lowest and highest log index in `visible`, from a sample of its blocks that includes the first and
-    /// the last.
-    pub fn levels_in(&self, times: Times<'_>, visible: Span) -> Option<(u32, u32)> {
-        const MAX_EXAMINED: usize = 16;
-        let since = |at: i64| partition(self.levels.len(), |index| times.at(self.begins[index]) < at);
-        let (next, past_end) = (since(visible.begin), since(visible.end));
-        // A block that began before `visible` may extend into it.
-        let lasts = next.checked_sub(1).filter(|last| self.times(times, *last).1 > visible.begin);
-        let some = (next..past_end).step_by((past_end.saturating_sub(next) / MAX_EXAMINED).max(1));
-        let last = past_end.checked_sub(1).filter(|last| *last >= next);
-        let seen = lasts.into_iter().chain(some).chain(last).map(|index| self.levels[index]);
-        seen.fold(None, |range, level| {
-            let (low, high) = range.unwrap_or((level, level));
-            Some((low.min(level), high.max(level)))
-        })
-    }
-
-    /// Returns the depth of `piece` and the fraction of the track's height that it fills. `block` represents the piece.
-    pub fn depth(&self, piece: Piece, block: Block) -> (u8, f32) {
+    /// Returns the fraction of the track's height that `piece` fills. `block` represents the piece.
+    pub fn level(&self, piece: Piece, block: Block) -> f32 {
         match (self.deepest, block.look) {
-            (1.., Look::Stored | Look::Tasks) => (piece.grade, f32::from(piece.grade) / f32::from(self.deepest)),
-            _ => (block.depth, 1.0),
+            (1.., Look::Stored | Look::Tasks) => f32::from(piece.grade) / f32::from(self.deepest),
+            _ => 1.0,
         }
     }
 
     /// The term of the role at `index`.
     pub fn term(&self, trace: &Trace, index: usize) -> Option<Term> {
-        let recorded_by = *self.terms.get(index)?;
-        if recorded_by == NO_TERM { None } else { trace.event(EventId(recorded_by)).term() }
+        trace.event(self.term_event(index)?).term()
+    }
+
+    /// The event that recorded the term of the role at `index`.
+    pub fn term_event(&self, index: usize) -> Option<EventId> {
+        self.terms.get(index).filter(|event| **event != NO_TERM).map(|event| EventId(*event))
     }
 
     /// Returns the index of the block that represents `piece`. This is the first block whose role has the piece's
@@ -255,8 +244,8 @@ impl Track {
     #[cold]
     fn end_with_process(&self, times: Times<'_>, index: usize) -> i64 {
         match self.look(index) {
-            // Only this state outlasts the process that has recorded it.
-            Look::Down => times.end(self.end(index)),
+            // Only these states outlast the process that has recorded them.
+            Look::Down | Look::NoLeader => times.end(self.end(index)),
             _ => times.end_of(self.begins[index], self.end(index)),
         }
     }
@@ -271,27 +260,6 @@ impl Track {
     pub fn fold(&self) -> &Fold {
         &self.fold
     }
-
-    /// Marks each block that a witness began or ended with at least that witness's severity. `witnesses` must be sorted
-    /// by event.
-    pub fn mark(&mut self, witnesses: &[(EventId, Severity)]) {
-        for (event, severity) in witnesses {
-            let first = self.begins.partition_point(|begin| begin < event);
-            let own = self.begins[first..].iter().take_while(|begin| *begin == event).count();
-            (first..first + own).for_each(|index| self.fold.mark(index, *severity));
-            // Unless blocks overlap, only the immediately preceding block can end at `event`.
-            let before = first.checked_sub(1).filter(|_| !self.overlaps);
-            if let Some(index) = before.filter(|index| self.end(*index) == Some(*event)) {
-                self.fold.mark(index, *severity);
-            }
-        }
-        for index in 0..if self.overlaps && !witnesses.is_empty() { self.len() } else { 0 } {
-            let witness = |end| witnesses.binary_search_by_key(&end, |(event, _)| *event).ok();
-            if let Some(place) = self.end(index).and_then(witness) {
-                self.fold.mark(index, witnesses[place].1);
-            }
-        }
-    }
 }
 
 /// What a lane is about.
@@ -299,7 +267,9 @@ impl Track {
 pub enum Subject {
     /// The phases of a test, and its faults.
     Test(Option<TestId>),
-    /// A peer's role and term, and its Raft events, such as votes and log changes.
+    /// Who leads a cluster.
+    Leaders,
+    /// A peer's role and term, its Raft events, and a summary of its messages and locks.
     Role(PeerId),
     /// Successive tasks, identified by the first.
     Tasks(TaskId),
@@ -310,7 +280,7 @@ pub enum Subject {
     },
     /// Events of a peer that name no task.
     Untasked(Option<PeerId>),
-    /// A lock.
+    /// Instances of one lock that are never in use at once, identified by the first.
     Lock(LockId),
     /// Successive channels, identified by the first.
     Channel(ChannelId),
@@ -348,11 +318,25 @@ impl Lane {
         self.tracks.iter().find_map(of_role).unwrap_or_else(|| trace.event(block.begin).term())
     }
 
+    /// The labels that were stored with `block`, if its track has any.
+    pub fn stored_labels(&self, block: Block) -> Option<&[String]> {
+        self.tracks.iter().filter(|track| !track.labels.is_empty()).find_map(|track| {
+            let first = track.begins.partition_point(|begin| *begin < block.begin);
+            let mut own = (first..track.len()).take_while(|index| track.begins[*index] == block.begin);
+            own.find(|index| track.block(*index) == block).map(|index| track.labels[index].as_slice())
+        })
+    }
+
+    /// Whether it has a track at a place for which `is_wanted` holds.
+    pub fn has(&self, is_wanted: impl Fn(Place) -> bool) -> bool {
+        self.tracks.iter().any(|track| is_wanted(track.place))
+    }
+
     /// How many strips it has below its main part.
     pub fn strips(&self) -> usize {
         let strips = self.tracks.iter().filter_map(|track| match track.place {
             Place::Strip(strip) => Some(usize::from(strip) + 1),
-            Place::Main | Place::Levels | Place::Points => None,
+            _ => None,
         });
         strips.max().unwrap_or(0)
     }

@@ -5,14 +5,16 @@
 
 pub mod channels;
 pub mod known;
-pub mod levels;
+pub mod leaders;
 pub mod locks;
 pub mod material;
+pub mod network;
 pub mod operations;
 pub mod owners;
 pub mod phases;
 pub mod roles;
 pub mod shelf;
+pub mod strips;
 pub mod tasks;
 pub mod things;
 pub mod unread;
@@ -35,6 +37,8 @@ use crate::time::axis::Times;
 pub enum Whose {
     /// The lanes of the tests.
     Tests,
+    /// The lane that shows who leads the cluster of this peer.
+    Leaders(PeerId),
     /// The lanes of one peer.
     Peer(PeerId),
     /// The lanes of tasks and locks that belong to no peer.
@@ -42,12 +46,17 @@ pub enum Whose {
 }
 
 impl Whose {
-    /// The peer that owns the group; `None` for the tests' group and for the group without a peer.
+    /// The peer that owns the group; `None` for any other group.
     pub fn peer(self) -> Option<PeerId> {
         match self {
             Whose::Peer(peer) => Some(peer),
-            Whose::Tests | Whose::Nobody => None,
+            Whose::Tests | Whose::Leaders(_) | Whose::Nobody => None,
         }
+    }
+
+    /// Whether the group has tasks, locks and the like.
+    pub fn has_tasks(self) -> bool {
+        matches!(self, Whose::Peer(_) | Whose::Nobody)
     }
 }
 
@@ -57,7 +66,9 @@ pub type Builder = fn(&Material<'_, '_>, Whose, &mut Vec<Lane>);
 /// The builders of all kinds of lanes, in display order.
 pub const BUILDERS: &[Builder] = &[
     phases::lanes,
+    leaders::lanes,
     roles::lanes,
+    strips::lanes,
     operations::lanes,
     tasks::lanes,
     untasked::lanes,
@@ -67,7 +78,7 @@ pub const BUILDERS: &[Builder] = &[
 ];
 
 /// The builders for an outline, the preview that is shown while a large trace loads.
-pub const OF_OUTLINES: &[Builder] = &[phases::lanes, roles::lanes, unread::lanes];
+pub const OF_OUTLINES: &[Builder] = &[phases::lanes, leaders::lanes, roles::lanes, unread::lanes];
 
 /// Builds the lanes of each group on up to `threads` threads, and returns them in the order of `groups`.
 pub(crate) fn build(

@@ -10,7 +10,7 @@ use peerscope_detect::facts::Facts;
 use peerscope_replay::values::Replay;
 use peerscope_report::plumbing::Plumbing;
 use peerscope_report::report::twin::Flaky;
-use peerscope_report::report::unexpected_problems;
+use peerscope_report::report::{Options, unexpected_problems};
 use peerscope_report::words::filter::Texts;
 use peerscope_trace::model::Trace;
 use peerscope_trace::read::Problem;
@@ -73,6 +73,8 @@ pub struct Run {
     /// The cause, if the run is a flaky failure.
     pub(crate) explained: Option<Flaky>,
     pub(crate) compared: Option<Compared>,
+    /// The options with which it is checked.
+    pub(crate) options: Options,
 }
 
 impl Run {
@@ -80,7 +82,18 @@ impl Run {
     pub fn new(trace: Trace, problems: Vec<Problem>) -> Run {
         let cell = Cell::new(Read { trace, problems }, |read| Facts::new(&read.trace, &read.problems));
         let (idle, classes, texts, details, has_own_lines, unexpected) = Default::default();
-        Run { cell, idle, classes, texts, details, has_own_lines, unexpected, explained: None, compared: None }
+        Run {
+            cell,
+            idle,
+            classes,
+            texts,
+            details,
+            has_own_lines,
+            unexpected,
+            explained: None,
+            compared: None,
+            options: Options::default(),
+        }
     }
 
     /// The trace.

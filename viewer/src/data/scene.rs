@@ -3,9 +3,9 @@
 //!
 //! A scene does not depend on the zoom level or the window size. Each frame draws the part of it that is visible.
 
-mod cadence;
+mod exchange;
 pub mod fate;
-mod heartbeats;
+
 mod index;
 mod legs;
 mod marks;
@@ -16,7 +16,7 @@ mod outages;
 mod render;
 mod restriction;
 mod routes;
-mod streams;
+
 #[cfg(test)]
 mod tests;
 mod ties;
@@ -33,6 +33,7 @@ use peerscope_detect::finding::Severity;
 use peerscope_report::report::Report;
 use peerscope_trace::model::{EventId, LockId, MessageId, PeerId, RpcId, TestId, Trace};
 
+pub use self::exchange::Exchange;
 pub use self::fate::Fate;
 use self::index::Index;
 pub use self::legs::Legs;
@@ -40,18 +41,18 @@ pub use self::marks::{Mark, Marks};
 pub use self::outages::Outages;
 pub(crate) use self::restriction::Matches;
 use self::restriction::Restriction;
-pub(crate) use self::streams::{Stream, Streams};
+
 pub use self::ties::{Tie, Ties};
 use crate::data::fold::Fold;
-use crate::data::lane::{Lane, Place, Subject};
+use crate::data::lane::{Block, Lane, Look, Subject};
 use crate::data::lanes::material::Material;
 use crate::data::lanes::shelf::{Shelf, shelf};
-use crate::data::lanes::{BUILDERS, Builder, OF_OUTLINES, Whose, build, shown};
+use crate::data::lanes::{BUILDERS, Builder, OF_OUTLINES, Whose, build, shown, strips};
 use crate::time::axis::{Axis, Places, Times};
 use crate::time::quiet::{Quiet, lively};
 use crate::time::timescale::Span;
 
-/// The lanes of one peer, of the tests, or of everything without a peer.
+/// The lanes of one peer, of the tests, of a cluster's leaders, or of everything without a peer.
 #[derive(Debug)]
 pub struct Group {
     /// The heading, such as "peer 0".
@@ -136,12 +137,8 @@ pub struct Scene {
     pub groups: Vec<Group>,
     /// The lanes, group by group.
     pub lanes: Vec<Lane>,
-    /// The messages.
+    /// The messages, sorted by sender and recipient.
     pub routes: Vec<Route>,
-    /// For each route, a copy without its routine heartbeats, if it has any.
-    filtered_routes: Vec<Option<Route>>,
-    /// The steady streams among the messages.
-    streams: Streams,
     /// What the user's filter leaves, if there is one.
     restriction: Option<Restriction>,
     /// When each peer was down or unreachable.
@@ -168,7 +165,7 @@ pub struct Scene {
     /// The lanes that summarize spawn sites, in ascending order.
     pub sites: Vec<usize>,
     index: Index,
-    with_levels: Vec<usize>,
+
     places: Option<Places>,
     version: u64,
 }
@@ -197,6 +194,7 @@ impl Scene {
         let span = span(trace, times);
         let time = if is_adjusted { self::span(trace, real) } else { span };
         let times = times.on(places.as_ref(), span.end);
+        let clock = if is_adjusted { Times::new(trace, time.end) } else { times };
         let threads = threads(trace);
         let (whose, built, shared, (routes, ties, (lively, activity, quiet))) = thread::scope(|scope| {
             // This work does not need the `Material`, so it can run in parallel with building the lanes.
@@ -209,17 +207,24 @@ impl Scene {
                 }
             };
             let apart = (threads > 1).then(|| scope.spawn(others));
-            let material = Material::new(facts, times);
+            let material = Material::new(facts, times, clock);
             let whose = material.groups();
-            let built = build(&material, &whose, threads, builders);
+            let mut built = build(&material, &whose, threads, builders);
             let others = apart.map_or_else(others, |apart| apart.join().unwrap_or_else(|panic| resume_unwind(panic)));
+            for (peer, lanes) in whose.iter().zip(&mut built).filter_map(|(whose, lanes)| Some((whose.peer()?, lanes)))
+            {
+                strips::messages(&material, peer, ticks(&others.0, peer), lanes);
+            }
             (whose, built, material.shared(), others)
         });
         let (mut groups, mut lanes) = (Vec::new(), Vec::new());
         for (whose, mut own) in whose.into_iter().zip(built).filter(|(_, own)| !own.is_empty()) {
             let first = lanes.len();
             lanes.append(&mut own);
-            let test = whose.peer().and_then(|peer| trace.peers().scope(peer).test);
+            let test = match whose {
+                Whose::Peer(peer) | Whose::Leaders(peer) => trace.peers().scope(peer).test,
+                Whose::Tests | Whose::Nobody => None,
+            };
             let (name, label) = (label(trace, whose, None), label(trace, whose, test));
             groups.push(Group { label, name, test, peer: whose.peer(), lanes: first..lanes.len() });
         }
@@ -227,23 +232,16 @@ impl Scene {
         let index = Index::new(trace, &lanes, shared);
         let missing = missing::missing(facts, times, span, &index);
         let outages = Outages::by_peer(trace, times);
-        let filtered_routes = heartbeats::filter(facts, times, &routes, &outages);
-        let streams = Streams::new(facts, &routes, &groups, times, if is_adjusted { real } else { times });
         let (marks, version) = (Marks::default(), new_version());
         let quiet = if is_adjusted { Vec::new() } else { quiet };
-        let has_levels = |lane: &usize| lanes[*lane].tracks.iter().any(|track| track.place == Place::Levels);
-        let with_levels = (0..lanes.len()).filter(has_levels).collect();
         let sites = (0..lanes.len()).filter(|lane| matches!(lanes[*lane].subject, Subject::Site { .. })).collect();
         Scene {
             sites,
             missing,
             index,
-            with_levels,
             groups,
             lanes,
             routes,
-            filtered_routes,
-            streams,
             restriction: None,
             outages,
             ties,
@@ -258,7 +256,7 @@ impl Scene {
         }
     }
 
-    /// Adds a mark for each witness of the report's findings, and sets the severity of its blocks.
+    /// Adds a mark for each witness of the report's findings.
     pub fn mark(&mut self, trace: &Trace, report: &Report) {
         let findings = report.findings.iter();
         let witnesses =
@@ -270,28 +268,9 @@ impl Scene {
         // The worst severity sorts first, so `dedup_by_key` keeps it.
         witnesses.sort_unstable();
         witnesses.dedup_by_key(|(event, _)| *event);
-        let mut marks = Vec::with_capacity(witnesses.len());
-        let mut by_lane: BTreeMap<usize, Vec<(EventId, Severity)>> = BTreeMap::new();
-        for (event, severity) in &witnesses {
-            let lane = self.lane_of(trace, *event);
-            for lane in self.lanes_of(trace, *event) {
-                by_lane.entry(lane).or_default().push((*event, *severity));
-            }
-            marks.extend(lane.map(|lane| Mark { event: *event, lane: lane as u32, severity: *severity }));
-        }
-        for (lane, witnesses) in by_lane {
-            self.lanes[lane].tracks.iter_mut().for_each(|track| track.mark(&witnesses));
-        }
+        let mark = |(event, severity)| Some(Mark { event, lane: self.lane_of(trace, event)? as u32, severity });
+        let marks = witnesses.into_iter().filter_map(mark).collect();
         self.marks = Marks::new(marks, &self.groups, self.times(trace));
-        let mut filtered = std::mem::take(&mut self.filtered_routes);
-        let mut rest = std::mem::take(&mut self.streams.rest);
-        for copies in [&mut filtered, &mut rest] {
-            heartbeats::restore(trace, self.times(trace), &self.routes, copies, &witnesses);
-        }
-        let copies = filtered.iter_mut().chain(&mut rest).flatten();
-        routes::mark(trace, self.routes.iter_mut().chain(copies), &witnesses);
-        self.filtered_routes = filtered;
-        self.streams.rest = rest;
         for site in &self.sites {
             self.marks.summarize(*site, self.members(*site));
         }
@@ -299,52 +278,9 @@ impl Scene {
         self.version = new_version();
     }
 
-    /// The routes to draw, each with its number for [`Scene::route`].
-    pub fn shown_routes(&self, hides_heartbeats: bool) -> impl Iterator<Item = (usize, &Route)> {
-        let (all, unusual) = self.matching_routes();
-        all.iter().zip(unusual).enumerate().map(move |(number, routes)| match routes {
-            (_, Some(filtered)) if hides_heartbeats => (self.routes.len() + number, filtered),
-            (route, _) => (number, route),
-        })
-    }
-
-    /// The routes to draw beside the bands of the streams, each with its number for [`Scene::route`].
-    pub(crate) fn routes_beside_streams(&self) -> impl Iterator<Item = (usize, &Route)> {
-        self.routes.iter().zip(&self.streams.rest).enumerate().map(|(number, routes)| match routes {
-            (_, Some(rest)) => (2 * self.routes.len() + number, rest),
-            (route, None) => (number, route),
-        })
-    }
-
-    /// The steady streams of messages. Under a filter there are none, because they would include what it hides.
-    pub(crate) fn streams(&self) -> Option<&Streams> {
-        self.restriction.is_none().then_some(&self.streams)
-    }
-
-    /// How many streams the peer of `group` receives at a time.
-    pub(crate) fn slots(&self, group: usize) -> usize {
-        self.streams.to(self.groups[group].peer).len()
-    }
-
-    /// The route with a number from [`Scene::shown_routes`].
-    pub fn route(&self, number: u32) -> Option<&Route> {
-        let number = number as usize;
-        let (all, unusual) = self.matching_routes();
-        match number.checked_div(all.len())? {
-            0 => all.get(number),
-            1 => unusual.get(number - all.len())?.as_ref(),
-            _ => self.streams.rest.get(number - 2 * all.len())?.as_ref(),
-        }
-    }
-
     /// A cache key. It is unique to this scene, and changes when findings are marked or the filter changes.
     pub fn version(&self) -> u64 {
         self.version
-    }
-
-    /// The indexes of the lanes that plot a peer's log progress.
-    pub fn with_levels(&self) -> &[usize] {
-        &self.with_levels
     }
 
     /// The index of the lane that `event` belongs on.
@@ -391,10 +327,22 @@ impl Scene {
         self.index.lock(lock)
     }
 
-    /// The peer's role lane, or `None` if it recorded no Raft events.
+    /// The peer's own lane, or `None` if it has no Raft events, messages or locks.
     pub fn lane_of_role(&self, peer: PeerId) -> Option<usize> {
         self.index.role(peer)
     }
+}
+
+fn routes_from(routes: &[Route], peer: Option<PeerId>) -> Range<usize> {
+    routes.partition_point(|route| route.from < peer)..routes.partition_point(|route| route.from <= peer)
+}
+
+/// A mark for each message that `peer` is known to have sent.
+fn ticks(routes: &[Route], peer: PeerId) -> impl Iterator<Item = Block> {
+    let legs = routes[routes_from(routes, Some(peer))].iter().flat_map(|route| route.legs.iter());
+    // A leg without a recorded send begins at its receipt.
+    let sent = legs.filter(|leg| leg.to != Some(leg.from));
+    sent.map(|leg| Block::point(leg.from, if leg.fate == Fate::Dropped { Look::Lost } else { Look::Sent }))
 }
 
 fn new_version() -> u64 {
@@ -437,12 +385,13 @@ fn counts(times: impl Iterator<Item = i64>, span: Span) -> Vec<u32> {
 
 /// The heading of a group.
 fn label(trace: &Trace, whose: Whose, test: Option<TestId>) -> String {
-    let Whose::Peer(peer) = whose else {
-        let without_peer = if trace.peers().is_empty() { "tasks and locks" } else { "no peer" };
-        return if whose == Whose::Tests { "tests" } else { without_peer }.to_owned();
+    let (peer, mut label) = match whose {
+        Whose::Tests => return "tests".to_owned(),
+        Whose::Nobody => return if trace.peers().is_empty() { "tasks and locks" } else { "no peer" }.to_owned(),
+        Whose::Leaders(peer) => (peer, "leader".to_owned()),
+        Whose::Peer(peer) => (peer, format!("peer {}", shown(&trace.peers().name(peer)))),
     };
     let scope = trace.peers().scope(peer);
-    let mut label = format!("peer {}", shown(&trace.peers().name(peer)));
     if let Some(test) = test.filter(|_| trace.tests().len() > 1) {
         label.push_str(&format!(" · test \"{}\"", shown(&trace.tests().name(test))));
     }

@@ -4,15 +4,14 @@
 //! No function here scans the whole trace. Each looks up what it needs in the analyzer's precomputed facts. All
 //! returned strings are safe to display, because text from the trace is escaped and clipped.
 
-mod bundles;
 mod copied;
 mod event;
 mod labels;
-mod levels;
+
 mod messages;
 mod prose;
 mod related;
-mod streams;
+
 #[cfg(test)]
 mod tests;
 mod things;
@@ -20,23 +19,21 @@ mod time;
 mod tooltips;
 
 pub use peerscope_report::words::event_text;
-pub(crate) use peerscope_report::words::{fault, names, with_own_fields};
+pub(crate) use peerscope_report::words::{fault, names};
 use peerscope_trace::read::ProblemKind;
 
-pub use self::bundles::{bundle_tooltip, disorder, fared, rate};
 pub use self::copied::event_as_text;
 pub(crate) use self::event::own_fields;
 pub use self::event::{event_fields, event_head};
 pub use self::labels::block_labels;
-pub(crate) use self::labels::waits_for_any;
-pub(crate) use self::messages::leg_name;
-pub use self::messages::{leg_cut, leg_exit, leg_tooltip, rpc_fate, rpc_lines, rpc_of_event, rpc_steps};
+pub(crate) use self::messages::leg_caption;
+pub use self::messages::{leg_cut, leg_exit, leg_tooltip, rpc_fate, rpc_of_event, rpc_steps};
 pub use self::prose::{plain, prose};
 pub use self::related::{related, tie_tooltip};
-pub(crate) use self::streams::{stream_end, stream_labels, stream_tooltip};
+
 pub use self::time::{duration, moment, on_clock};
-pub(crate) use self::time::{event_time, moment_in, on_clock_in};
-pub use self::tooltips::{block_tooltip, event_tooltips};
+pub(crate) use self::time::{event_time, moment_in, on_clock_in, rough_duration};
+pub use self::tooltips::block_tooltip;
 
 /// The label of a problem. A trace without an end is called truncated, as in reports.
 pub(crate) fn problem(kind: ProblemKind) -> &'static str {

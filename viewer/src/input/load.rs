@@ -221,6 +221,7 @@ impl Job {
             _ => Some(twin::requested(&folder::with_logs(passing, &mut notes), &run, &settings, progress)?),
         };
         let notes = reading.notes.iter().chain(&notes).map(|note| one_line(note)).collect();
+        run.options = Options { source_root: folder, ..settings.options };
         let run = Arc::new(run);
         self.begin(Stage::Analyzing);
         run.facts(|facts| facts.compute_for_view());
@@ -240,13 +241,13 @@ impl Job {
         if let Some(details) = replay::find(run.trace()) {
             run.set_details(details);
         }
-        let options = Options { source_root: folder, ..settings.options };
-        let report = run.facts(|facts| check_facts_watched(facts, &options, &self.shared.reading));
+        let options = &run.options;
+        let report = run.facts(|facts| check_facts_watched(facts, options, &self.shared.reading));
         // A canceled check yields no report.
         if let Some(mut report) = report {
-            report.add_findings_files(run.trace(), &findings, &options).map_err(|error| error.to_string())?;
+            report.add_findings_files(run.trace(), &findings, options).map_err(|error| error.to_string())?;
             if findings.is_empty() {
-                custom::kept::add(&paths, run.trace(), &mut report, &options).map_err(|error| error.to_string())?;
+                custom::kept::add(&paths, run.trace(), &mut report, options).map_err(|error| error.to_string())?;
             }
             run.explained.iter().for_each(|flaky| flaky.explain(&mut report));
             self.send_step(Step::Checked(Box::new(report)));

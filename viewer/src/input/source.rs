@@ -3,12 +3,11 @@
 
 mod syntax;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use peerscope_report::lexer::Language;
@@ -26,9 +25,6 @@ const MAX_LINE: usize = 240;
 const TAB: &str = "    ";
 /// The number of files that stay in memory.
 const MAX_CACHED: usize = 32;
-/// The numbers of events, and of files in them, that are searched for a readable source when a run opens.
-const PROBED_EVENTS: usize = 5_000;
-const PROBED_FILES: usize = 8;
 
 /// Splits `file:line`. Lines count from 1.
 pub(crate) fn split(src: &str) -> Option<(&str, usize)> {
@@ -43,23 +39,13 @@ pub(crate) struct Sources {
     /// A file of the trace, whose age dates the run. The start time in its header may be simulated.
     trace_file: Option<PathBuf>,
     files: Mutex<BTreeMap<String, Option<Arc<SourceFile>>>>,
-    is_any_found: AtomicBool,
 }
 
 impl Sources {
     /// The sources of `trace` that are under `root`.
     pub(crate) fn new(root: PathBuf, trace: &Trace) -> Sources {
         let trace_file = trace.sources().first().map(|source| PathBuf::from(&source.name));
-        let named = trace.events().take(PROBED_EVENTS).filter_map(|event| event.src());
-        let mut seen = BTreeSet::new();
-        let distinct = named.filter(|src| split(src).is_some_and(|(file, _)| seen.insert(file)));
-        let is_any_found = distinct.take(PROBED_FILES).any(|src| source_place(&root, src).is_some());
-        Sources { root, trace_file, files: Mutex::default(), is_any_found: is_any_found.into() }
-    }
-
-    /// Whether any file has been found so far. It never becomes false again, so a layout can depend on it.
-    pub(crate) fn is_any_found(&self) -> bool {
-        self.is_any_found.load(Ordering::Relaxed)
+        Sources { root, trace_file, files: Mutex::default() }
     }
 
     /// The file that the trace calls `name`; `None` if it is missing, unreadable, too large or outside the root.
@@ -72,7 +58,6 @@ impl Sources {
             files.clear();
         }
         let file = self.read(name).map(Arc::new);
-        self.is_any_found.fetch_or(file.is_some(), Ordering::Relaxed);
         files.insert(name.to_owned(), file.clone());
         file
     }
@@ -227,8 +212,6 @@ mod tests {
         for name in ["gone.go", "../outside.go", &outside, "folder", "huge.go", ""] {
             assert!(sources.file(name).is_none(), "{name}");
         }
-        assert!(!sources.is_any_found());
         assert_eq!(sources.file("latin1.go").expect("it is there").line(1), "caf\u{fffd}");
-        assert!(sources.is_any_found());
     }
 }

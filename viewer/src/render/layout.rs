@@ -1,43 +1,32 @@
 //! Computes the vertical layout of the timeline: which lanes get a row, and each row's position and height in points.
 //!
-//! A collapsed group of lanes is drawn as a heading that shows one lane, called its band, followed by any lanes that
-//! the selection pins. Bands get as much detail as fits. A lane without a row is represented by its group's heading, or
-//! by the summary lane of its spawn site. Its messages and findings are drawn there.
+//! A peer's heading shows the peer's own lane, called its band. Below it come its other lanes if it is expanded, and
+//! otherwise those that the selection pins. A lane without a row is represented by its group's heading, or by the summary
+//! lane of its spawn site. Its messages and findings are drawn there.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use peerscope_trace::model::TestId;
-
 use crate::data::lane::{Lane, Place, Subject};
 use crate::data::scene::Scene;
 use crate::render::arrangement::{Arrangement, Lanes};
 
-/// Heights in points: a heading, the main part of each kind of lane, a strip, and the marks below a role.
+/// The least height of a heading, and the height of a strip below a task or a lock, in points.
 pub(crate) const HEADING: f32 = 20.0;
-const TEST: f32 = 20.0;
-const ROLE: f32 = 26.0;
-const PLAIN: f32 = 18.0;
 const STRIP: f32 = 5.0;
-pub(crate) const ROLE_POINTS: f32 = 11.0;
-/// The height of the step lines that plot a peer's log progress.
-const LEVELS: f32 = 18.0;
 /// The maximum number of strips. Deeper ones are drawn over the last.
 const MOST_STRIPS: usize = 6;
-/// The gap below a collapsed peer that its arrows need, and the largest gap below any peer, in points.
-const ARROW_AIR: f64 = 39.0;
-const MOST_AIR: f64 = 150.0;
-/// A row grows by a share of its height: in steps of the first, and by at most the second.
-const GROWTH_STEP: f64 = 0.25;
-const MOST_GROWTH: f64 = 1.0;
-/// It grows by at least this many points or not at all, which distinguishes it from a heading.
-const LEAST_GROWTH: f32 = 3.0;
-/// The space below the last row that growing leaves for notes, in points.
-const FOOT: f64 = 20.0;
-/// The height of the slot for a steady stream of messages, with and without room for a label.
-const SLOT: f32 = 16.0;
-const THIN_SLOT: f32 = 5.0;
+/// The gap above a peer that comes before any row grows, and the largest gap, in points.
+const LEAST_AIR: f64 = 6.0;
+const MOST_AIR: f64 = 60.0;
+/// The rows above the peers grow over this range of the available height. They do not depend on the other rows, so
+/// that the first peer stays in place while those load.
+const TOP_GROWTH: (f32, f32) = (324.0, 404.0);
+/// The range of the gap above the first peer, in points.
+const FIRST_AIR: (f32, f32) = (2.0, 12.0);
+/// Rows grow in steps of this share of their range, so that they keep their heights while a few lanes come and go.
+const GROWTH_STEP: f32 = 0.25;
 /// At most this many lanes are checked for being empty, which bounds the cost of panning. Further lanes keep their
 /// rows.
 const MOST_CHECKED: usize = 500;
@@ -98,22 +87,10 @@ pub struct Layout {
     /// The number of hidden lanes.
     hidden: usize,
     height: f64,
-    /// The height of each slot for a stream.
-    slot: f32,
+
     /// The inputs: what was requested, and which of the lanes checked were occupied.
     shown: Shown,
     checked: Vec<(usize, bool)>,
-}
-
-/// How much of its band a heading shows.
-#[derive(Clone, Copy)]
-enum Detail {
-    /// Only the role.
-    Low,
-    /// The role and the log's progress.
-    Medium,
-    /// The whole role lane.
-    Full,
 }
 
 impl Layout {
@@ -122,35 +99,29 @@ impl Layout {
         Layout::of_occupied(scene, shown, &|_| true)
     }
 
-    /// The rows of the occupied lanes. To fit the available height, bands first lose detail, and then pinned lanes are
-    /// dropped.
+    /// The rows of the occupied lanes. Pinned lanes are dropped to fit the available height.
     pub fn of_occupied(scene: &Scene, shown: &Shown, is_occupied: &dyn Fn(usize) -> bool) -> Layout {
         let with = |pinned: &[usize]| Layout::choose_rows(scene, shown, &pinned.iter().copied().collect(), is_occupied);
-        let spare = |layout: &Layout, (detail, slot): (Detail, f32)| {
-            let height = |row: RowOf| layout.row_height(scene, row, detail) + slots(scene, row) * slot;
-            f64::from(shown.room) - layout.rows.iter().map(|row| f64::from(height(row.of))).sum::<f64>()
+        let spare = |layout: &Layout| {
+            let heights = layout.rows.iter().map(|row| f64::from(layout.heights(scene, row.of).0));
+            f64::from(shown.room) - heights.sum::<f64>()
         };
-        let least = (Detail::Low, THIN_SLOT);
         let mut layout = with(&shown.pinned);
-        if !shown.pinned.is_empty() && spare(&layout, least) < 0.0 {
+        if !shown.pinned.is_empty() && spare(&layout) < 0.0 {
             let bare = with(&[]);
-            let mut left = spare(&bare, least);
+            let mut left = spare(&bare);
             // If the rows have to scroll anyway, dropping some gains nothing.
             if left >= 0.0 {
                 let fitting = shown.pinned.iter().take_while(|lane| {
                     if bare.is_collapsed(**lane) && !layout.is_collapsed(**lane) {
-                        left -= f64::from(height_of(&scene.lanes[**lane]));
+                        left -= f64::from(heights_of(&scene.lanes[**lane]).0);
                     }
                     left >= 0.0
                 });
                 layout = with(&shown.pinned[..fitting.count()]);
             }
         }
-        let choices = [(Detail::Full, SLOT), (Detail::Medium, SLOT), (Detail::Medium, THIN_SLOT), least];
-        let fitting = choices.into_iter().find(|choice| spare(&layout, *choice) >= 0.0);
-        let (detail, slot) = fitting.unwrap_or((Detail::Medium, SLOT));
-        layout.slot = slot;
-        layout.stack(scene, detail, spare(&layout, (detail, slot)).max(0.0));
+        layout.stack(scene, spare(&layout).max(0.0));
         layout
     }
 
@@ -185,9 +156,11 @@ impl Layout {
             }
             let is_open = !shown.folded.contains(&place);
             let band = match scene.lanes[group.lanes.start].subject {
+                Subject::Role(_) | Subject::Leaders => Some(group.lanes.start),
+                Subject::Test(_) if !is_open || lanes.clone().nth(1).is_none() => lanes.clone().next_back(),
+                // The only lane of a peer, such as the lines of its log, needs no row of its own.
+                _ if group.lanes.len() == 1 => group.peer.map(|_| group.lanes.start),
                 _ if is_open => None,
-                Subject::Test(_) => lanes.clone().next_back(),
-                Subject::Role(_) => Some(group.lanes.start),
                 _ => group.peer.map(|_| group.lanes.start).filter(|lane| !pinned.contains(*lane)),
             };
             let heading = layout.push(RowOf::Group(place));
@@ -227,82 +200,39 @@ impl Layout {
         is_occupied
     }
 
-    fn row_height(&self, scene: &Scene, row: RowOf, detail: Detail) -> f32 {
-        match (row, self.lane_on(row).map(|lane| &scene.lanes[lane]), detail) {
-            (RowOf::Lane(_), Some(lane), _) => height_of(lane),
-            (_, Some(band), Detail::Full) if matches!(band.subject, Subject::Role(_)) => height_of(band),
-            (_, Some(band), Detail::Medium) => HEADING + levels_height(band),
-            _ => HEADING,
+    /// The least and the greatest height of a row.
+    fn heights(&self, scene: &Scene, row: RowOf) -> (f32, f32) {
+        let Some(lane) = self.lane_on(row).map(|lane| &scene.lanes[lane]) else { return (HEADING, HEADING) };
+        match lane.subject {
+            Subject::Test(_) | Subject::Leaders => (self.at_top(heights_of(lane)), self.at_top(heights_of(lane))),
+            _ => heights_of(lane),
         }
     }
 
-    /// Places the rows. The `spare` points go to the arrows between collapsed peers, then to the rows, and then to the gaps
-    /// below all peers.
-    fn stack(&mut self, scene: &Scene, detail: Detail, spare: f64) {
-        let rows = Vec::from_iter(self.rows.iter().map(|row| row.of));
-        let is_heading = |row: &RowOf| matches!(row, RowOf::Group(_));
-        let is_peer = |row: &RowOf| matches!(row, RowOf::Group(group) if scene.groups[*group].peer.is_some());
-        // The last group has no gap below it.
-        let above_last = &rows[..rows.iter().rposition(is_heading).unwrap_or(0)];
-        let peers = above_last.iter().filter(|row| is_peer(row)).count() as f64;
-        let collapsed = above_last.iter().filter(|row| is_peer(row) && self.is_folded(**row)).count() as f64;
-        // Round to whole points, so that rows keep sharp edges.
-        let arrow_air = (spare / collapsed.max(1.0)).min(ARROW_AIR).floor();
-        let spare = (spare - arrow_air * collapsed - FOOT).max(0.0);
-        let mut heights = Vec::from_iter(rows.iter().map(|row| self.row_height(scene, *row, detail)));
-        let spare = spare - self.grow(scene, &mut heights, spare);
-        let air = (spare / peers.max(1.0)).min(MOST_AIR - arrow_air).floor();
-        let mut gap = 0.0;
-        for (place, (of, height)) in rows.into_iter().zip(heights).enumerate() {
-            if is_heading(&of) {
-                self.height += gap;
-                gap = match (is_peer(&of), self.is_folded(of)) {
-                    (true, true) => air + arrow_air,
-                    (true, false) => air,
-                    (false, _) => 0.0,
-                };
-            }
-            let slots = f64::from(slots(scene, of) * self.slot);
-            // The slots lie on top of the role, which is the heading itself if the group is collapsed.
-            let top = if self.is_folded(of) { self.height + slots } else { self.height };
-            self.rows[place] = RowPlace { of, top, height };
-            self.height += f64::from(height) + slots;
+    /// Picks the height of something above the peers from its range.
+    fn at_top(&self, (least, most): (f32, f32)) -> f32 {
+        let share = (self.shown.room - TOP_GROWTH.0) / (TOP_GROWTH.1 - TOP_GROWTH.0);
+        (least + share.clamp(0.0, 1.0) * (most - least)).floor()
+    }
+
+    /// Places the rows. The `spare` points go to a small gap above each peer, then to the rows, and then to the gaps.
+    fn stack(&mut self, scene: &Scene, spare: f64) {
+        let is_peer = |row: RowOf| matches!(row, RowOf::Group(group) if scene.groups[group].peer.is_some());
+        let peers = self.rows.iter().filter(|row| is_peer(row.of)).skip(1).count() as f64;
+        let first_air = f64::from(self.at_top(FIRST_AIR)).min(spare);
+        let spare = spare - first_air;
+        let heights = Vec::from_iter(self.rows.iter().map(|row| self.heights(scene, row.of)));
+        let range: f32 = heights.iter().map(|(least, most)| most - least).sum();
+        let for_rows = (spare - LEAST_AIR * peers).max(0.0) as f32;
+        let share = ((for_rows / range.max(1.0) / GROWTH_STEP).floor() * GROWTH_STEP).min(1.0);
+        // Whole points keep the edges sharp.
+        let air = ((spare - f64::from(share * range)) / peers.max(1.0)).min(MOST_AIR).floor();
+        let mut gap = first_air;
+        for (row, (least, most)) in self.rows.iter_mut().zip(heights) {
+            row.top = self.height + if is_peer(row.of) { std::mem::replace(&mut gap, air) } else { 0.0 };
+            row.height = (least + share * (most - least)).floor();
+            self.height = row.top + f64::from(row.height);
         }
-    }
-
-    /// Shares up to `spare` points among the `heights` of the rows that show a whole lane. Returns how many it has used.
-    fn grow(&self, scene: &Scene, heights: &mut [f32], spare: f64) -> f64 {
-        let is_whole = |row: &RowPlace, height: f32| match self.lane_on(row.of).map(|lane| &scene.lanes[lane]) {
-            Some(lane) => !matches!(lane.subject, Subject::Test(_)) && height == height_of(lane),
-            None => false,
-        };
-        let whole = self.rows.iter().zip(heights).filter(|(row, height)| is_whole(row, **height));
-        let whole = Vec::from_iter(whole.map(|(_, height)| height));
-        let total: f64 = whole.iter().map(|height| f64::from(**height)).sum();
-        // Growing in steps keeps the heights while a few lanes come and go.
-        let share = ((spare / total.max(1.0) / GROWTH_STEP).floor() * GROWTH_STEP).min(MOST_GROWTH) as f32;
-        let mut used = 0.0;
-        for height in whole {
-            let growth = (*height * share).floor();
-            if growth >= LEAST_GROWTH {
-                *height += growth;
-                used += f64::from(growth);
-            }
-        }
-        used
-    }
-
-    /// The top and the height of a slot for the streams that a group receives. Slot 0 is next to the role.
-    pub(crate) fn slot(&self, scene: &Scene, group: usize, index: usize) -> Option<(f64, f32)> {
-        let heading = self.place_of(RowOf::Group(group))?;
-        let below_heading = heading.height + slots(scene, heading.of) * self.slot;
-        let bottom = if self.is_folded(heading.of) { 0.0 } else { below_heading };
-        Some((heading.top + f64::from(bottom - (index + 1) as f32 * self.slot), self.slot))
-    }
-
-    /// Whether `test` is left out because another one is picked.
-    pub fn excludes(&self, test: Option<TestId>) -> bool {
-        self.shown.arranged.excludes(test)
     }
 
     /// The lane whose blocks `row` shows.
@@ -347,16 +277,6 @@ impl Layout {
         }
     }
 
-    /// The first and last row of a group's `lanes`. The first is the heading if the group is collapsed. Returns `None`
-    /// if the whole group is hidden.
-    pub fn rows_of_group(&self, group: usize, lanes: &Range<usize>) -> Option<(RowPlace, RowPlace)> {
-        let own = self.rows.get(*self.row_of_group.get(group)? as usize..)?;
-        let (heading, following) = own.split_first()?;
-        let shown = following.partition_point(|row| matches!(row.of, RowOf::Lane(lane) if lanes.contains(&lane)));
-        let first = following[..shown].first().filter(|_| !self.is_folded(heading.of));
-        Some((*first.unwrap_or(heading), own[shown]))
-    }
-
     /// Finds the boundary between groups that is nearest to `y`, in points from the top of the first row. Returns its
     /// position, and the group below it if there is one.
     pub fn gap_near(&self, y: f64) -> (f64, Option<usize>) {
@@ -399,89 +319,65 @@ impl Layout {
     }
 }
 
-/// The number of slots for streams beside a row. Only the heading of a peer has any.
-fn slots(scene: &Scene, row: RowOf) -> f32 {
-    match row {
-        RowOf::Group(group) => scene.slots(group) as f32,
-        RowOf::Lane(_) => 0.0,
+/// The least and the greatest height of the three parts of a lane's row, from top to bottom, in points. Seven peers at
+/// their least height fit the timeline of a window of 720 points.
+fn parts_of(lane: &Lane) -> [(f32, f32); 3] {
+    let strips = lane.strips().min(MOST_STRIPS) as f32 * STRIP;
+    match lane.subject {
+        // A peer has room for both strips even if they are empty, so that no row moves when they have loaded.
+        Subject::Role(_) => [(18.0, 26.0), (6.0, 12.0), (12.0, 16.0)],
+        Subject::Test(_) if strips > 0.0 => [(16.0, 22.0), (14.0, 20.0), (0.0, 0.0)],
+        Subject::Test(_) | Subject::Leaders => [(HEADING, 26.0), (0.0, 0.0), (0.0, 0.0)],
+        _ => [(18.0, 30.0), (strips, strips), (0.0, 0.0)],
     }
 }
 
-/// Whether a row of this `height` shows all of the lane, unlike a low heading.
-fn is_whole(lane: &Lane, height: f32) -> bool {
-    height == height_of(lane) || height >= height_of(lane) + LEAST_GROWTH
+fn heights_of(lane: &Lane) -> (f32, f32) {
+    parts_of(lane).into_iter().fold((0.0, 0.0), |sum, part| (sum.0 + part.0, sum.1 + part.1))
 }
 
-/// The height of a lane's row before it grows, in points.
-fn height_of(lane: &Lane) -> f32 {
-    let main = match lane.subject {
-        Subject::Test(_) => TEST,
-        Subject::Role(_) => ROLE,
-        _ => PLAIN,
-    };
-    main + levels_height(lane) + points_height(lane) + lane.strips().min(MOST_STRIPS) as f32 * STRIP
+/// Whether the lane's marks lie below its role, and not over its main part.
+pub(crate) fn has_points_below(lane: &Lane) -> bool {
+    let is_role = matches!(lane.subject, Subject::Role(_)) && lane.has(|place| place == Place::Main);
+    is_role && lane.has(|place| place == Place::Points)
 }
 
-/// The vertical position of events in a row, in points from its top edge. This is the middle of the row, except for
-/// roles and headings, where it is above the log progress lines.
+/// The vertical position of events in a row, in points from its top edge: the middle of a role, or else of the row.
 pub fn middle(scene: &Scene, row: RowOf, height: f32) -> f32 {
     let lane = match row {
         RowOf::Group(group) => scene.groups.get(group).map(|group| group.lanes.start),
         RowOf::Lane(lane) => Some(lane),
     };
-    match (row, lane.and_then(|lane| scene.lanes.get(lane))) {
-        (_, Some(lane)) if matches!(lane.subject, Subject::Role(_)) && is_whole(lane, height) => {
-            (grown_extent(lane, Place::Main, height).1 + 1.0) / 2.0
+    match lane.and_then(|lane| scene.lanes.get(lane)) {
+        Some(lane) if matches!(lane.subject, Subject::Role(_)) => {
+            let (top, bottom) = extent(lane, Place::Main, height);
+            (top + bottom) / 2.0
         }
-        (RowOf::Group(_), Some(lane)) if matches!(lane.subject, Subject::Role(_)) => HEADING / 2.0,
         _ => height / 2.0,
     }
 }
 
-fn levels_height(lane: &Lane) -> f32 {
-    let has_levels = lane.tracks.iter().any(|track| track.place == Place::Levels);
-    if has_levels { LEVELS } else { 0.0 }
-}
-
-/// Like [`extent`], in a row of this `height`, which for a heading may be too low to show `place`.
-pub fn extent_in_row(lane: &Lane, place: Place, height: f32) -> Option<(f32, f32)> {
+/// The top and bottom edge of `place` in a row of this `height`, in points from the row's top edge.
+pub fn extent(lane: &Lane, place: Place, height: f32) -> (f32, f32) {
+    let (least, most) = heights_of(lane);
+    let share = ((height - least) / (most - least)).clamp(0.0, 1.0);
+    let [first, second, _] = parts_of(lane).map(|(least, most)| (least + share * (most - least)).floor());
+    let third = (first + second + 1.0, height);
     match place {
-        _ if is_whole(lane, height) => Some(grown_extent(lane, place, height)),
-        Place::Levels if height <= HEADING => None,
-        Place::Main => Some((2.0, HEADING - 2.0)),
-        Place::Levels => Some((HEADING - 1.0, HEADING + LEVELS - 3.0)),
-        Place::Strip(_) | Place::Points => None,
-    }
-}
-
-/// The height of the marks below a role. Other lanes draw marks over their main part, and need no extra height.
-fn points_height(lane: &Lane) -> f32 {
-    let has_points = lane.tracks.iter().any(|track| track.place == Place::Points && !track.is_empty());
-    if matches!(lane.subject, Subject::Role(_)) && has_points { ROLE_POINTS } else { 0.0 }
-}
-
-/// The top and bottom edge of `place` in the lane's row, in points from the row's top edge.
-pub fn extent(lane: &Lane, place: Place) -> (f32, f32) {
-    grown_extent(lane, place, height_of(lane))
-}
-
-/// The same in a row that has grown to `height`. The main part and the log's progress share the growth.
-fn grown_extent(lane: &Lane, place: Place, height: f32) -> (f32, f32) {
-    let strips = lane.strips().min(MOST_STRIPS);
-    let points = points_height(lane);
-    let mut levels = levels_height(lane);
-    if levels > 0.0 {
-        levels += ((height - height_of(lane)) / 2.0).floor();
-    }
-    let main = height - levels - points - strips as f32 * STRIP;
-    match place {
-        Place::Main => (2.0, main - 1.0),
-        Place::Levels => (main, main + levels - 1.0),
-        Place::Points if points > 0.0 => (main + levels, main + levels + points - 1.0),
-        Place::Points => (2.0, main - 1.0),
+        Place::Points if has_points_below(lane) => third,
+        Place::Locks => third,
+        Place::Points if matches!(lane.subject, Subject::Test(_)) && second > 0.0 => (first, height - 1.0),
+        // The space above a role is for the line that marks an outage.
+        Place::Main | Place::Points if matches!(lane.subject, Subject::Role(_)) => (3.0, first),
+        Place::Main | Place::Points => (2.0, first - 1.0),
+        Place::Messages { is_lost } => {
+            let tick = ((second - 2.0) / 2.0).floor().min(3.0);
+            let top = first + (second / 2.0).ceil() - if is_lost { 0.0 } else { tick };
+            (top, top + tick)
+        }
+        Place::Strip(_) if matches!(lane.subject, Subject::Test(_)) => (first, height - 1.0),
         Place::Strip(strip) => {
-            let strip = usize::from(strip).min(MOST_STRIPS - 1);
-            let top = main + levels + points + strip as f32 * STRIP;
+            let top = first + usize::from(strip).min(MOST_STRIPS - 1) as f32 * STRIP;
             (top, top + STRIP - 1.0)
         }
     }

@@ -5,51 +5,49 @@
 
 mod arrows;
 mod axis;
-mod bands;
+
 mod blocks;
 mod breaks;
-mod bundles;
+
 mod canvas;
 mod captions;
 mod focus;
 mod labels;
-mod levels;
+
 mod markers;
 mod past;
 mod patterns;
-mod points;
+
 mod shades;
 mod story;
 mod ties;
 
-use eframe::egui::{Painter, Rect, pos2, vec2};
+use eframe::egui::{Painter, Rect, pos2};
 
 pub use self::axis::axis;
 pub(crate) use self::canvas::Canvas;
 pub(crate) use self::story::story;
 use crate::render::colors::{Palette, Pattern};
-use crate::render::layout::RowOf;
-use crate::render::picture::{Band, Break, Bundle, Focus, Hatch, Link, Marker, Picture, Placed, Row};
+
+use crate::render::picture::{Break, Focus, Hatch, Link, Marker, Picture, Placed, Row};
 use crate::time::timescale::Tick;
 
 /// What is drawn besides the contents of a picture. It borrows from the run, which a picture does not.
 #[derive(Clone, Copy)]
 pub(crate) struct Extras<'a> {
     pub(crate) names: &'a captions::Names<'a>,
-    pub(crate) bands: &'a [Band<'a>],
-    pub(crate) band_labels: &'a bands::Labels<'a>,
+
     pub(crate) endings: &'a shades::Endings<'a>,
 }
 
 impl Extras<'_> {
-    pub(crate) const NONE: Self =
-        Extras { names: &|_| None, bands: &[], band_labels: &|_| Default::default(), endings: &|_| None };
+    pub(crate) const NONE: Self = Extras { names: &|_| None, endings: &|_| None };
 }
 
-/// Paints the blocks, arrows, hatches, markers and grid lines of `picture`. `labels` returns a block's labels, longest
+/// Paints the blocks, arrows, hatches and markers of `picture`. `labels` returns a block's labels, longest
 /// first, and is called only for blocks that are wide enough.
 ///
-/// It calls `paint_marks` just before the labels are painted, so that those marks cover none.
+/// It calls `paint_marks` before arrows and labels are painted, so that those marks cover none.
 pub(crate) fn picture(
     painter: &Painter,
     picture: &Picture,
@@ -65,30 +63,22 @@ pub(crate) fn picture(
         sane = only_sane(picture);
         &sane
     };
-    ground(painter, picture, palette);
-    arrows::haze(painter, picture, palette);
-    bundles::lines(painter, picture, palette);
-    bands::paint(painter, picture, extras.bands, palette);
+    painter.rect_filled(painter.clip_rect().expand(1.0), 0.0, palette.background());
+    axis::end(painter, picture.end, palette);
     blocks::paint(painter, picture, palette);
     missing(painter, picture, palette);
     focus::dim(painter, picture, palette);
     past::dim(painter, picture, palette);
     shades::paint(painter, picture, palette);
     ties::paint(painter, picture, palette);
-    bundles::ends(painter, picture, palette);
-    let mut taken = arrows::paint(painter, picture, palette);
-    taken.extend(extras.bands.iter().map(bands::area));
-    taken.extend(picture.shades.iter().filter(|shade| (extras.endings)(shade).is_some()).map(shades::area));
-    captions::paint(painter, picture, palette, extras.names, taken);
-    shades::names(painter, picture, extras.endings, palette);
+    paint_marks();
+    arrows::paint(painter, picture, palette);
     past::way(painter, picture, palette);
     focus::paint(painter, picture, palette);
-    paint_marks();
+    captions::paint(painter, picture, palette, extras.names);
+    shades::names(painter, picture, extras.endings, palette);
     labels::paint(painter, picture, palette, labels);
-    bands::words(painter, picture, extras.bands, extras.band_labels, palette);
-    bundles::words(painter, picture, extras.bands, palette);
     breaks::paint(painter, &picture.breaks, palette);
-    axis::end(painter, picture.end, palette);
     markers::paint(painter, &picture.markers, palette);
 }
 
@@ -100,7 +90,6 @@ fn is_sane(picture: &Picture) -> bool {
         && picture.markers.iter().all(has_marker_place)
         && picture.ticks.iter().all(has_tick_place)
         && picture.breaks.iter().all(has_break_place)
-        && picture.bundles.iter().all(has_bundle_place)
         && picture.way.iter().all(|stop| stop.at.0.is_finite() && stop.at.1.is_finite())
         && [&picture.focus.links, &picture.focus.effect_links, &picture.focus.races]
             .into_iter()
@@ -120,7 +109,7 @@ fn only_sane(picture: &Picture) -> Picture {
     sane.exits.clear();
     sane.ticks.retain(has_tick_place);
     sane.breaks.retain(has_break_place);
-    sane.bundles.retain(has_bundle_place);
+
     // These refer to blocks and arrows by index, and some blocks have been removed.
     sane.focus = Focus::default();
     sane.past = None;
@@ -155,30 +144,6 @@ fn has_tick_place(tick: &Tick) -> bool {
 
 fn has_break_place(one: &Break) -> bool {
     one.left.is_finite() && one.right.is_finite()
-}
-
-fn has_bundle_place(bundle: &Bundle) -> bool {
-    [bundle.x, bundle.y.0, bundle.y.1].iter().all(|place| place.is_finite())
-}
-
-/// Paints the background: headings, grid lines and row separators.
-fn ground(painter: &Painter, picture: &Picture, palette: Palette) {
-    let strip = painter.clip_rect();
-    let mut canvas = Canvas::new(painter);
-    canvas.rect(strip, palette.background());
-    for row in &picture.rows {
-        let rect = Rect::from_min_size(pos2(strip.left(), row.top), vec2(strip.width(), row.height));
-        if matches!(row.of, RowOf::Group(_)) {
-            canvas.rect(rect, palette.panel());
-        }
-    }
-    for tick in &picture.ticks {
-        canvas.vertical(tick.x, strip.y_range(), 1.0, palette.grid());
-    }
-    for row in &picture.rows {
-        canvas.horizontal(strip.x_range(), row.top + row.height - 1.0, 1.0, palette.separator());
-    }
-    canvas.paint(painter);
 }
 
 /// Paints translucent hatching over the periods with missing events, where the blocks are uncertain.

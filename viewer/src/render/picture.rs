@@ -5,16 +5,15 @@
 
 mod arrows;
 mod axis;
-mod bands;
+
 mod blocks;
-mod bundles;
-mod crowds;
+
 mod exits;
 mod focus;
 mod hatches;
 mod hit;
 mod kept;
-mod levels;
+
 mod marks;
 mod overview;
 mod past;
@@ -26,8 +25,7 @@ mod tests;
 mod ties;
 mod way;
 
-pub(crate) use self::bands::{Band, band_at};
-pub use self::bundles::{Bundle, Strand};
+pub use self::arrows::{Arrow, Cut, Reason};
 pub use self::focus::{Focus, Link};
 pub use self::kept::Kept;
 pub use self::past::Past;
@@ -38,16 +36,15 @@ use peerscope_trace::model::{EventId, Trace};
 
 use crate::data::fold::Piece;
 use crate::data::lane::{Look, Place, Subject};
-use crate::data::scene::{Fate, Route, Scene, Tie};
-use crate::render::layout::{Layout, RowOf, extent_in_row, middle};
+use crate::data::scene::{Scene, Tie};
+use crate::render::layout::{Layout, RowOf, extent, middle};
 use crate::time::axis::Times;
 pub use crate::time::timescale::Tick;
 use crate::time::timescale::{Span, TimeScale};
 
-/// The maximum numbers of blocks and arrows in a picture, including the time just outside the view. With labels,
-/// patterns and arrowheads, they make fewer than 15,000 shapes.
+/// The maximum number of blocks on lanes below the headings, including the time just outside the view. With their
+/// labels, they make fewer than 15,000 shapes.
 const MOST_BLOCKS: usize = 6_000;
-const MOST_ARROWS: usize = 2_400;
 
 /// The visible part of the timeline, and its position on the screen.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -83,16 +80,22 @@ pub struct Placed {
     pub bottom: f32,
     /// Whether it is still open when the trace ends.
     pub open: bool,
-    /// For roles: the term, which gives the colour. 0 = unknown.
-    pub term: u64,
-    /// The number of simultaneous waiters, readers or buffered values; 1 for other blocks.
-    pub depth: u8,
-    /// The share of its height that is filled, from the bottom. It is below 1 for a channel that is not at its peak,
-    /// and for a peer whose log lags behind others in its cluster.
+
+    /// The share of its height that is filled, from the bottom. It is below 1 for a channel that is not at its peak.
     pub level: f32,
 }
 
 impl Placed {
+    /// Whether it marks single events.
+    pub fn is_point(&self) -> bool {
+        use Look::{Failed, Fault, Invariant, Line, Log, Lost, Other, Read, ReplyUsed, Sent, Term, Vote, Write};
+        match self.look {
+            Vote | Log | Term | Line | ReplyUsed | Invariant | Read | Write | Other | Sent | Lost => true,
+            Fault | Failed => !self.open && self.piece.busy == 0,
+            _ => false,
+        }
+    }
+
     /// The y coordinate of the top of the filled part.
     pub fn filled_to(&self) -> f32 {
         self.bottom - (self.bottom - self.top) * self.level.clamp(0.0, 1.0)
@@ -108,39 +111,6 @@ pub struct Row {
     pub top: f32,
     /// Height, in points.
     pub height: f32,
-}
-
-/// A message, or several merged messages of one route, with its screen position.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Arrow {
-    /// The route, as a number for [`Scene::route`].
-    pub route: u32,
-    /// The legs that it covers.
-    pub piece: Piece,
-    /// The outcome of the message, or the worst outcome of merged messages.
-    pub fate: Fate,
-    /// Whether it is a reply. For merged messages, the longest decides.
-    pub is_reply: bool,
-    /// Where it was sent.
-    pub from: (f32, f32),
-    /// Where it arrived. If it never did, this is the end of a short stub towards the recipient.
-    pub to: (f32, f32),
-    /// Whether it arrived at all.
-    pub arrived: bool,
-    /// The number of other undelivered or cut messages that this arrow represents, because their ends would overlap its
-    /// own.
-    pub others: u32,
-    /// The end that is on a hidden lane, if any. Only a stub at the other end is then drawn.
-    pub cut: Option<Cut>,
-}
-
-/// The end of a message that is on a hidden lane.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cut {
-    /// The event at the hidden end.
-    pub event: EventId,
-    /// Whether the hidden end is the sender's rather than the receiver's.
-    pub is_sender: bool,
 }
 
 /// A hatched area that marks missing events: one gap, or several that are too close to draw separately.
@@ -227,15 +197,14 @@ pub struct Picture {
     pub rows: Vec<Row>,
     /// The blocks, row by row, in the order in which they are drawn.
     pub blocks: Vec<Placed>,
-    /// The messages.
+    /// The messages of the selection, and the others if few are in view.
     pub arrows: Vec<Arrow>,
-    /// The messages that are too dense to draw as arrows.
-    pub bundles: Vec<Bundle>,
+
     /// The lines between tasks: those of the selection, and all others if there is room.
     pub ties: Vec<TieLine>,
     /// The points at which arrows leave the view.
     pub exits: Vec<Exit>,
-    /// Where peers are down or unreachable.
+    /// Where peers are down or unreachable, row by row and from left to right.
     pub shades: Vec<Shade>,
     /// The areas where events are missing.
     pub hatches: Vec<Hatch>,
@@ -245,7 +214,7 @@ pub struct Picture {
     pub beyond: Vec<Beyond>,
     /// The parts that are highlighted for the selected finding.
     pub focus: Focus,
-    /// The causal chain of the selected event, starting at that event.
+    /// The causal chain of the selected event, starting at that event, if its past is shown.
     pub way: Vec<Stop>,
     /// The parts that are in the selected event's causal past, if everything else is dimmed.
     pub past: Option<Past>,
@@ -295,12 +264,10 @@ pub struct Emphasis<'a> {
     pub only_past: bool,
     /// The selected finding's severity. Its numbered markers use it, even if a worse finding cites the same event.
     pub severity: Option<Severity>,
-    /// Whether all messages are hidden.
-    pub hides_messages: bool,
-    /// Whether routine heartbeats are left out.
-    pub hides_heartbeats: bool,
-    /// Whether the lines between tasks are hidden.
-    pub hides_ties: bool,
+    /// The events whose messages belong to the selected event, such as the request and the reply of its call.
+    pub exchange: &'a [EventId],
+    /// Whether those are the messages of an election, which other arrows would only hide while it is in view.
+    pub is_election: bool,
     /// Whether the trace stops before the program did, so that open intervals may have ended.
     pub stops_early: bool,
 }
@@ -316,52 +283,14 @@ impl Picture {
         emphasis: Emphasis<'_>,
         kept: &mut Kept,
     ) -> Picture {
-        let routes = scene.shown_routes(emphasis.hides_heartbeats).collect();
-        Picture::of(trace, scene, layout, viewport, emphasis, kept, routes)
-    }
-
-    /// The same, but steady streams of messages are bands where they are too dense for arrows.
-    pub(crate) fn with_bands<'s>(
-        trace: &Trace,
-        scene: &'s Scene,
-        layout: &Layout,
-        viewport: Viewport,
-        emphasis: Emphasis<'_>,
-        kept: &mut Kept,
-    ) -> (Picture, Vec<Band<'s>>) {
-        if emphasis.hides_messages || emphasis.hides_heartbeats || !bands::are_dense(scene, viewport.scale) {
-            return (Picture::new(trace, scene, layout, viewport, emphasis, kept), Vec::new());
-        }
-        let routes = scene.routes_beside_streams().collect();
-        let picture = Picture::of(trace, scene, layout, viewport, emphasis, kept, routes);
-        let times = scene.times(trace).with_table(&kept.times);
-        let view = View { trace, scene, times, layout, viewport, peers: Vec::new(), routes: Vec::new() };
-        (picture, bands::place(&view, scene))
-    }
-
-    fn of(
-        trace: &Trace,
-        scene: &Scene,
-        layout: &Layout,
-        viewport: Viewport,
-        emphasis: Emphasis<'_>,
-        kept: &mut Kept,
-        routes: Vec<(usize, &Route)>,
-    ) -> Picture {
         kept.renew(scene, trace);
         let times = scene.times(trace).with_table(&kept.times);
-        let mut view = View { trace, scene, times, layout, viewport, peers: Vec::new(), routes };
-        view.peers = arrows::peers(&view);
+        let view = View { trace, scene, times, layout, viewport };
         let rows: Vec<Row> = view.rows().collect();
         let (left, right) = viewport.scale.edges();
         let end = viewport.scale.x(scene.span.end);
-        let blocks = blocks::place(&view, &rows, &mut kept.blocks);
-        let mut arrows = if emphasis.hides_messages { Vec::new() } else { arrows::place(&view, &mut kept.arrows) };
-        let bundles = match emphasis.hides_messages {
-            true => Vec::new(),
-            false => bundles::place(&view, &mut kept.bundles, &mut arrows),
-        };
-        let arrows = crowds::thin(arrows);
+        let blocks = blocks::place(&view, &rows, &mut kept.bands, &mut kept.blocks);
+        let arrows = arrows::place(&view, emphasis, &mut kept.chosen);
         let mut focus = Focus::new(&view, emphasis, &blocks, &arrows);
         let exits = exits::exits(&view, &arrows, &focus);
         let past = emphasis.past.filter(|_| emphasis.only_past).map(|past| Past::new(&view, past, &blocks, &arrows));
@@ -373,12 +302,11 @@ impl Picture {
         ties.retain(|line| scene.keeps(line.tie.from) || scene.keeps(line.tie.to));
         Picture {
             exits,
-            way: emphasis.past.map_or_else(Vec::new, |past| way::way(&view, past)),
+            way: emphasis.past.filter(|_| emphasis.only_past).map_or_else(Vec::new, |past| way::way(&view, past)),
             past,
             focus,
             blocks,
             arrows,
-            bundles,
             ties,
             shades: shades::place(&view, &rows, &mut kept.shades),
             hatches: hatches::hatches(&view, &rows),
@@ -409,10 +337,6 @@ struct View<'a> {
     times: Times<'a>,
     layout: &'a Layout,
     viewport: Viewport,
-    /// The vertical position of each peer.
-    peers: Vec<arrows::Whereabouts>,
-    /// The routes to draw, each with its number for [`Scene::route`].
-    routes: Vec<(usize, &'a Route)>,
 }
 
 impl View<'_> {
@@ -440,7 +364,7 @@ impl View<'_> {
         let row = self.layout.row_of_lane(lane)?;
         match self.layout.lane_on(row.of).map(|shown| &self.scene.lanes[shown]) {
             Some(shown) if matches!(shown.subject, Subject::Role(_)) && other != middle => {
-                let (top, bottom) = extent_in_row(shown, Place::Main, row.height)?;
+                let (top, bottom) = extent(shown, Place::Main, row.height);
                 Some(self.on_screen(row.top) + if other < middle { top } else { bottom })
             }
             _ => Some(middle),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use eframe::egui::text::{LayoutJob, TextFormat};
 use eframe::egui::{Align2, Color32, FontId, Galley, Painter, Pos2, Rangef, Rect, Vec2, pos2, vec2};
 use peerscope_detect::finding::Severity;
-use peerscope_report::words::story::{ArrowKind, Bar, BarKind, Step, StepKind, Story};
+use peerscope_report::words::story::{Arrow, ArrowKind, Bar, BarKind, Step, StepKind, Story};
 
 use super::colors::Palette;
 use crate::data::words::{names, prose};
@@ -24,6 +24,8 @@ const WIDEST_LANE: f32 = 200.0;
 /// If the lanes and the words need more than this, the diagram scrolls sideways.
 const NARROWEST_LANE: f32 = 62.0;
 const NARROWEST_WORDS: f32 = 200.0;
+/// How far before its lane a lost message ends, which is outside the hatching of a peer that is cut off.
+const SHORT_OF_LANE: f32 = 24.0;
 /// The radius of a step's mark.
 pub(crate) const MARK: f32 = 9.0;
 
@@ -100,6 +102,13 @@ impl Diagram {
         pos2(self.lanes[lane], self.rows[row].center())
     }
 
+    /// Returns where `arrow` ends. A lost message stops short of its lane.
+    pub(crate) fn end(&self, arrow: &Arrow) -> Pos2 {
+        let from = self.at(arrow.from);
+        let to = self.at(arrow.to);
+        if arrow.kind == ArrowKind::Lost { to + (from - to).normalized() * SHORT_OF_LANE } else { to }
+    }
+
     pub(crate) fn bar(&self, bar: &Bar) -> Rect {
         let (offset, width) = match bar.kind {
             BarKind::CutOff | BarKind::Stopped => (-17.0, 34.0),
@@ -158,9 +167,9 @@ impl Diagram {
 
     fn label_shapes(&mut self, painter: &Painter, story: &Story, band: Rangef, palette: Palette) {
         let area = Rect::from_x_y_ranges(band, HEADING - 3.0..=self.size.y);
-        let marks = story.steps.iter().enumerate().map(|(row, step)| (row, step.lane));
-        let marks = marks.chain(story.arrows.iter().map(|arrow| arrow.to));
-        let mut taken = Vec::from_iter(marks.map(|it| Rect::from_center_size(self.at(it), Vec2::splat(2.0 * MARK))));
+        let marks = story.steps.iter().enumerate().map(|(row, step)| self.at((row, step.lane)));
+        let marks = marks.chain(story.arrows.iter().map(|arrow| self.end(arrow)));
+        let mut taken = Vec::from_iter(marks.map(|it| Rect::from_center_size(it, Vec2::splat(2.0 * MARK))));
         let mut labels = Vec::new();
         let mut place = |text: &str, color: Color32, anchors: Vec<(Align2, Pos2)>| {
             // A label that fits nowhere loses its last part. The words of its step have everything.
@@ -178,7 +187,7 @@ impl Diagram {
             }
         };
         for arrow in &story.arrows {
-            let along = [0.5, 0.35, 0.65, 0.2, 0.8].map(|share| self.at(arrow.from).lerp(self.at(arrow.to), share));
+            let along = [0.5, 0.35, 0.65, 0.2, 0.8].map(|share| self.at(arrow.from).lerp(self.end(arrow), share));
             let sides =
                 [(Align2::CENTER_BOTTOM, -2.0), (Align2::CENTER_TOP, 2.0), (Align2::CENTER_BOTTOM, -MARK - 1.0)];
             let anchors = sides.iter().flat_map(|(align, y)| along.map(|at| (*align, at + vec2(0.0, *y))));
@@ -205,7 +214,11 @@ impl Diagram {
 }
 
 pub(crate) fn arrow_color(kind: ArrowKind, palette: Palette) -> Color32 {
-    if kind == ArrowKind::Blocked { palette.severity(Severity::Error) } else { palette.text_strong() }
+    if matches!(kind, ArrowKind::Blocked | ArrowKind::Lost) {
+        palette.severity(Severity::Error)
+    } else {
+        palette.text_strong()
+    }
 }
 
 /// Lays out one line, which is cut off at `width`.
@@ -229,6 +242,9 @@ fn words(step: &Step, size: f32, palette: Palette) -> LayoutJob {
     }
     if !step.fields.is_empty() {
         job.append(&format!(" ({})", step.fields), 0.0, TextFormat::simple(FontId::proportional(size), palette.text()));
+    }
+    if let Some(loss) = &step.loss {
+        job.append(&format!(": {loss}"), 0.0, TextFormat::simple(FontId::proportional(size), palette.loss()));
     }
     let src = step.src.as_deref().map(names::file_name);
     if let Some(src) = src.filter(|src| step.kind != StepKind::Context && !step.text.contains(src)) {

@@ -5,7 +5,6 @@
 
 mod axes;
 mod bookmarks;
-mod dock;
 mod editor;
 mod files;
 mod following;
@@ -17,11 +16,12 @@ mod options;
 mod outside;
 mod panes;
 mod past;
+mod places;
 mod questions;
 mod recent;
 mod saving;
 mod searching;
-mod tabs;
+mod sharing;
 #[cfg(test)]
 mod tests;
 mod welcome;
@@ -31,11 +31,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread;
 
-use eframe::egui::{Context, Panel, Rect, ThemePreference, Ui, ViewportCommand};
+use eframe::egui::{CentralPanel, Context, Frame, Margin, Panel, ThemePreference, Ui, ViewportCommand};
 use peerscope_report::report::Report;
 
 use self::bookmarks::Keeper;
-use self::dock::Dock;
 use self::files::Asking;
 use self::following::Following;
 #[cfg(test)]
@@ -43,23 +42,22 @@ pub(crate) use self::fonts::install as install_fonts;
 use self::message::Message;
 use self::offers::Menu;
 use self::outside::Editing;
-use self::panes::Panes;
+use self::panes::{Measured, Panes};
 use self::recent::Looking;
-use self::saving::Saving;
+use self::saving::{Saved, Saving};
 use self::searching::Searching;
-pub(crate) use self::tabs::Layout;
 use crate::analysis::past::LookingBack;
 use crate::args::{At, Wish};
 use crate::control::command::Command;
 use crate::control::state::{Effect, Loaded, Settings, State, Theme};
-use crate::control::tab::Tab;
 use crate::data::run::Run;
 use crate::data::scene::Scene;
 use crate::input::load::{Loading, Step};
 use crate::input::search::Search;
 use crate::render::colors::{self, Palette};
 use crate::time::axis::Axis;
-use crate::ui::panels::{bar, focus, help, legend, palette};
+use crate::ui::panels::bar::{self, Bar};
+use crate::ui::panels::{focus, help, legend, palette};
 use crate::ui::{latest, timeline};
 
 /// A request to load a run, and its progress.
@@ -104,9 +102,10 @@ pub struct App {
     has_new_report: bool,
     /// The options from the command line. The view is taken once it is shown.
     wish: Wish,
-    dock: Dock,
-    /// The tab in the place of the main view, and its area, as of the last frame.
-    diagram: Option<(Tab, Rect)>,
+    /// The areas of the last frame.
+    measured: Option<Measured>,
+    /// Whether a picture is of the timeline rather than of the open tab, if the user has chosen.
+    pictures_timeline: Option<bool>,
     /// The open menu of a right click.
     menu: Option<Menu>,
     /// The passing run that `--compare` names. It belongs to the first run that is opened.
@@ -156,8 +155,8 @@ impl App {
             at: None,
             has_new_report: false,
             wish: Wish::default(),
-            dock: Dock::default(),
-            diagram: None,
+            measured: None,
+            pictures_timeline: None,
             menu: None,
             passing: Vec::new(),
             searching: Searching::default(),
@@ -256,7 +255,7 @@ impl App {
         self.refilter(&context);
         let mut commands = Vec::new();
         files::dropped(&context, &mut commands);
-        if self.asking.is_none() && !self.asks_for_picture() {
+        if self.asking.is_none() && !self.asks_for_path() {
             let is_covered = self.state.help || self.state.legend || self.state.palette || self.state.noting.is_some();
             keys::pressed(&context, is_covered, &mut commands);
             if !commands.is_empty() {
@@ -286,7 +285,7 @@ impl App {
             }
             context.request_repaint();
         }
-        if self.go_to_place() || self.go_to_view(&context) {
+        if self.go_to_place() | self.go_to_view(&context) {
             // As after a key press, show no tooltip for whatever is now under the pointer.
             self.state.led_by_keys(context.pointer_hover_pos().map(|at| (at.x, at.y)));
             context.request_repaint();
@@ -306,27 +305,20 @@ impl App {
         if *command == Command::Back && self.stays_on_axis() {
             return;
         }
-        // The log's key switches the main view, which is never out of sight.
-        if bar::toggled_by(command).is_some_and(|tab| tab != Tab::Log && self.uncovers(context, tab)) {
-            return;
-        }
-        if *command == Command::ToggleSource && self.uncovers(context, Tab::Source) {
-            return;
-        }
-        if *command == Command::ResetLayout {
-            self.dock = Dock::default();
-        }
         let effect = self.state.apply(command, self.loaded.as_ref());
         self.ask_for(context, command);
         match effect {
             None => {}
             Some(Effect::AskForFolder) => self.browse(true),
             Some(Effect::AskForFiles) => self.asking = Some(Asking::default()),
-            Some(Effect::SavePicture) => self.save_picture(),
+            Some(Effect::SavePicture) => self.ask_to_save(Saved::Picture),
             Some(Effect::Open(paths)) => self.open(context, paths, None),
-            Some(Effect::ToggleSearch) => self.focus_filter(),
+            Some(Effect::Share) => self.ask_to_save(Saved::Report),
+            Some(Effect::EditFilter) => self.focus_filter(),
+            Some(Effect::ClearFilter) => self.clear_filter(),
             Some(Effect::Hit { forward }) => self.hit(context, forward),
             Some(Effect::Follow) => self.toggle_follow(context),
+            Some(Effect::FollowIfGrowing) => self.follow_if_growing(),
             Some(Effect::AskForLanes) => timeline::ask_for_lanes(context),
             Some(Effect::BookmarkTime) => self.bookmark_time(context),
             Some(Effect::KeepBookmarks) => self.keep_bookmarks(),
@@ -455,10 +447,6 @@ impl App {
         if self.at.is_none() && !self.attempt.again {
             self.at = wanted.filter(|id| report.position_of(id).is_ok()).map(At::Finding);
         }
-        // The other causes of a search are listed in the sidebar, which a wide view would hide.
-        if !self.attempt.again && self.search.as_ref().is_some_and(|search| search.index.causes.len() > 1) {
-            self.state.apply(&Command::Alone(false), Some(loaded));
-        }
         loaded.judge(report);
         if self.attempt.is_live {
             // Reselect the finding before the next paint, or everything that depends on it would jump.
@@ -498,35 +486,29 @@ impl App {
     fn panels(&mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
         // A live run reloads often, so it shows a short status instead of progress.
         let progress = self.loading.as_ref().filter(|_| !self.attempt.is_live).map(Loading::progress);
-        let loaded = self.loaded.as_ref();
-        let state = &self.state;
-        Panel::top("bar").show(ui, |ui| bar::show(ui, state, loaded, progress, commands));
-        if let Some(message) = &self.message {
-            let shown = Panel::top("message").show(ui, |ui| message.show(ui, commands)).inner;
-            if !shown {
-                (self.message, self.failed) = (None, None);
-            }
+        if progress.is_some() {
+            bar::repaint_progress(ui);
         }
-        self.filter_bar(ui, commands);
-        let has_toggles = self.has_toggles();
-        let search = self.search.as_ref();
+        self.describe_filter();
+        let bar = Bar { state: &self.state, loaded: self.loaded.as_ref(), search: self.search.as_ref(), progress };
+        let frame = Frame::new().fill(ui.visuals().panel_fill).inner_margin(Margin::symmetric(10, 0));
+        let panel = Panel::top("bar").resizable(false).exact_size(bar::HEIGHT).frame(frame);
+        if panel.show(ui, |ui| bar.show(ui, &mut self.searching.line, commands)).inner {
+            self.edited_filter(ui.ctx(), commands);
+        }
+        if self.message.as_ref().is_some_and(|message| !message.show(ui.ctx(), commands)) {
+            (self.message, self.failed) = (None, None);
+        }
         let Some(loaded) = &self.loaded else {
-            let failure = panes::start_screen(ui, &self.state, search, progress, commands).err();
-            self.message = failure.map(|why| Message::refused(&why)).or(self.message.take());
+            let shown = CentralPanel::default().show(ui, |ui| welcome::show(ui, &self.state, progress, commands));
+            self.message = shown.inner.err().map(|why| Message::refused(&why)).or(self.message.take());
             return;
         };
-        if self.dock.update(&mut self.state, loaded, ui.ctx().content_rect().height()) {
-            // A log that has come to the front needs the filter's result.
+        let measured = Panes { state: &self.state, loaded, search: self.search.as_ref(), commands }.show(ui);
+        if self.state.measured(measured.strip, loaded) {
             ui.ctx().request_repaint();
         }
-        let panes = Panes { state: &self.state, loaded, search, has_toggles, commands };
-        let measured = panes.show(ui, &mut self.dock);
-        self.diagram = measured.diagram;
-        if let Some(strip) = measured.strip
-            && self.state.measured(strip, loaded)
-        {
-            ui.ctx().request_repaint();
-        }
+        self.measured = Some(measured);
     }
 
     fn set_theme(&self, context: &Context) {

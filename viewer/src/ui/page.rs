@@ -27,7 +27,9 @@ impl Page {
         context.graphics(|layers| {
             for painted in layers.get(LayerId::background()).into_iter().flat_map(|list| list.all_entries()) {
                 let seen = painted.clip_rect.intersect(area);
-                if seen.is_positive() && painted.shape.visual_bounding_rect().intersects(seen) {
+                let bounds = painted.shape.visual_bounding_rect();
+                // The divider of a neighboring part only touches the edge.
+                if seen.is_positive() && bounds.intersects(seen) && bounds.intersects(area.shrink(1.0)) {
                     let mut moved = painted.clone();
                     moved.clip_rect = seen.translate(offset);
                     moved.shape.translate(offset);

@@ -77,9 +77,7 @@ pub(crate) fn save_page(
     }
     let pixels_per_point = window.pixels_per_point();
     if has_extension("svg") {
-        let size = whole_pixels(page);
-        return write(&target, |out| out.write_all(svg::drawing(&shapes, size, &title(traces)).as_bytes()))
-            .map_err(line);
+        return write(&target, |out| out.write_all(drawing(&shapes, page, traces).as_bytes())).map_err(line);
     }
     let pixels = whole_pixels(page * pixels_per_point);
     let primitives = window.tessellate(shapes, pixels_per_point);
@@ -91,6 +89,26 @@ pub(crate) fn save_page(
     font_atlas.clear();
     let image = raster.draw(&primitives, pixels_per_point, pixels);
     write(&target, |out| encode(out, &image)).map_err(line)
+}
+
+/// The SVG document with these `shapes`, for a picture of the size `page`, in points.
+pub(crate) fn drawing(shapes: &[ClippedShape], page: Vec2, traces: &[PathBuf]) -> String {
+    svg::drawing(shapes, whole_pixels(page), &title(traces))
+}
+
+/// Saves a web page with the same care as a picture.
+pub(crate) fn save_html(
+    file: &Path,
+    traces: &[PathBuf],
+    content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
+) -> Result<(), String> {
+    let saved = match file.extension() {
+        Some(ending) if ending.eq_ignore_ascii_case("html") => {
+            target::of(file, traces).and_then(|target| write(&target, content))
+        }
+        _ => Err(io::Error::other("invalid name for a report: expected FILE.html")),
+    };
+    saved.map_err(|error| describe(file, &error))
 }
 
 fn whole_pixels(size: Vec2) -> (u32, u32) {
@@ -113,11 +131,11 @@ fn title(traces: &[PathBuf]) -> String {
 
 /// Runs the app without a window. Returns the final frame's shapes, and the context that can rasterize them.
 fn draw(wish: Wish, screenshot: &Screenshot) -> Result<(Studio, Vec<ClippedShape>), String> {
-    let Wish { traces, at, waiting, past, diagram: is_diagram, .. } = wish.clone();
+    let Wish { traces, at, past, diagram: is_diagram, .. } = wish.clone();
     check_size(screenshot.size)?;
     let theme = if screenshot.light { Theme::Light } else { Theme::Dark };
     let mut studio = Studio::new(screenshot.size);
-    let mut app = App::patient(Settings { theme, waiting, past, ..Settings::default() });
+    let mut app = App::patient(Settings { theme, past, ..Settings::default() });
     app.start_with(&wish);
     app.ask_with(ask::find_program());
     if !traces.is_empty() {

@@ -3,8 +3,8 @@
 //! It consists of the lane names on the left (the gutter), an overview bar and the time axis at the top, and the area
 //! with the blocks and arrows (the strip). It also turns mouse input on those parts into commands.
 
-mod bundle;
 mod corner;
+mod cursor;
 mod dragging;
 mod executions;
 mod exits;
@@ -33,15 +33,16 @@ pub(crate) use self::pointer::pointed_at;
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::lanes::known::stops_early;
-use crate::data::scene::Stream;
+
+use crate::data::scene::Exchange;
 use crate::data::words;
 use crate::render::colors::Palette;
 use crate::render::paint;
-use crate::render::picture::{Arrow, Band, Emphasis, Kept, Picture, Placed, Shade, Viewport};
+use crate::render::picture::{Arrow, Emphasis, Kept, Picture, Placed, Shade, Viewport};
 use crate::time::timescale::TimeScale;
 
 /// Heights of overview and axis, width of the scroll bar, in points.
-const OVERVIEW: f32 = 36.0;
+const OVERVIEW: f32 = 14.0;
 const AXIS: f32 = 22.0;
 const SCROLL_BAR: f32 = 10.0;
 /// The maximum number of a finding's witnesses that are highlighted, and of a lock's holders that a waiter is linked
@@ -94,14 +95,16 @@ struct Timeline<'a> {
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) -> (f32, f32) {
     let all = ui.available_rect_before_wrap();
     ui.advance_cursor_after_rect(all);
-    let parts = Parts::new(all, gutter::width(ui, all), state.layout.height());
+    let parts = Parts::new(all, gutter::width(ui, all, loaded), state.layout.height());
     let scale = TimeScale { visible: state.view, left: parts.strip.left(), width: parts.strip.width() };
     let timeline = Timeline { state, loaded, palette: Palette::of(ui.visuals()), parts, scale };
     let id = ui.scope_id().with("kept");
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Kept>>>(id)));
     let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
-    let (picture, bands) = timeline.picture(&mut kept);
-    timeline.paint(ui, &picture, &bands, &kept);
+    let exchange = selection::exchange(&timeline, ui);
+    let picture = timeline.picture(&exchange, &mut kept);
+    timeline.paint(ui, &picture, &exchange, &kept);
+    cursor::show(&timeline, ui, &picture, commands);
     overview::show(&timeline, ui, commands);
     gutter::show(&timeline, ui, &picture, commands);
     corner::show(&timeline, ui, commands);
@@ -109,20 +112,20 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
         scrollbar::show(&timeline, ui, rect, commands);
     }
     let strip = ui.interact(parts.strip, ui.scope_id().with("strip"), Sense::click_and_drag());
-    mouse::on_strip(&timeline, ui, &picture, &bands, &strip, commands);
-    pointer::show(&timeline, ui, &picture, &bands, &strip);
+    mouse::on_strip(&timeline, ui, &picture, &strip, commands);
+    pointer::show(&timeline, ui, &picture, &strip);
     range::show(&timeline, ui);
     flags::show(&timeline, ui, commands);
     exits::show(&timeline, ui, &picture, commands);
     let is_on_execution = executions::on_peers(&timeline, ui, commands);
     if !is_on_execution {
-        hover::show(&timeline, &picture, &bands, strip);
+        hover::show(&timeline, &picture, strip);
     }
     (parts.strip.width(), parts.strip.height())
 }
 
 impl Timeline<'_> {
-    fn picture(&self, kept: &mut Kept) -> (Picture, Vec<Band<'_>>) {
+    fn picture(&self, exchange: &Exchange, kept: &mut Kept) -> Picture {
         let (witnesses, related) = (self.witnesses(), self.related());
         let links = self.links(&witnesses);
         let effects = self.effects();
@@ -137,16 +140,15 @@ impl Timeline<'_> {
             past: self.loaded.past.as_ref().filter(|_| self.state.event.is_some()),
             only_past: self.state.settings.past,
             severity: self.selected().map(|finding| finding.severity),
-            hides_messages: !self.state.settings.arrows,
-            hides_heartbeats: !self.state.settings.heartbeats,
-            hides_ties: !self.state.settings.edges,
+            exchange: &exchange.events,
+            is_election: exchange.is_election(),
             stops_early: stops_early(self.loaded.run.problems()),
         };
         let strip = self.parts.strip;
         let viewport =
             Viewport { scale: self.scale, top: strip.top(), height: strip.height(), scroll: self.state.scroll };
         let trace = self.loaded.run.trace();
-        Picture::with_bands(trace, &self.loaded.scene, &self.state.layout, viewport, emphasis, kept)
+        Picture::new(trace, &self.loaded.scene, &self.state.layout, viewport, emphasis, kept)
     }
 
     /// The selected finding.
@@ -192,7 +194,7 @@ impl Timeline<'_> {
         })
     }
 
-    fn paint(&self, ui: &Ui, picture: &Picture, bands: &[Band<'_>], kept: &Kept) {
+    fn paint(&self, ui: &Ui, picture: &Picture, exchange: &Exchange, kept: &Kept) {
         let painter = ui.painter_at(self.parts.strip);
         self.loaded.run.facts(|facts| {
             let scene = &self.loaded.scene;
@@ -202,15 +204,12 @@ impl Timeline<'_> {
                 let block = track.block(placed.piece.longest as usize);
                 kept.labels(placed, || words::block_labels(facts, lane, block).into_iter().map(clipped).collect())
             };
-            let names = |arrow: &Arrow| {
-                let leg = scene.route(arrow.route)?.legs.get(arrow.piece.first as usize)?;
-                words::leg_name(facts, leg)
-            };
+            let names = |arrow: &Arrow| exchange.caption(facts, arrow.leg);
             let trace = facts.trace();
-            let band_labels = |stream: &Stream| (words::stream_labels(trace, stream), words::stream_end(trace, stream));
             let endings = |shade: &Shade| if trace.endings().is_empty() { None } else { shade.ending(scene) };
-            let extras = paint::Extras { names: &names, bands, band_labels: &band_labels, endings: &endings };
+            let extras = paint::Extras { names: &names, endings: &endings };
             paint::picture(&painter, picture, self.palette, &labels, extras, &|| {
+                cursor::line(self, &painter);
                 selection::paint(self, &painter, picture);
                 found::on_lanes(self, &painter);
             });
@@ -220,7 +219,7 @@ impl Timeline<'_> {
             false if self.loaded.matches().is_some_and(|it| it.events.is_empty()) => {
                 Some("no event matches the filter")
             }
-            false if self.state.layout.rows().is_empty() => Some("all lanes are hidden: Shift+X shows them"),
+            false if self.state.layout.rows().is_empty() => Some("all lanes are hidden"),
             _ => None,
         };
         if let Some(text) = why_empty {
@@ -235,9 +234,6 @@ impl Timeline<'_> {
             let bottom = self.parts.strip.bottom() - 3.0;
             overview::quiet(&painter, (quiet.left, quiet.right), bottom, quiet.length, self.palette);
         }
-        let axis = ui.painter_at(self.parts.axis);
-        paint::axis(&axis, self.parts.axis, &picture.ticks, self.palette);
-        found::on_axis(self, &axis);
     }
 }
 

@@ -10,20 +10,14 @@ use eframe::{CreationContext, Frame, NativeOptions, Storage};
 use peerscope_report::report::escape::{clip, escape};
 
 use crate::args::Wish;
-use crate::control::command::Command;
 use crate::control::state::Settings;
-use crate::control::tab::Tab;
 use crate::input::ask;
-use crate::ui::app::{App, Layout};
+use crate::ui::app::App;
 
 /// The application id, which also names the settings folder.
 const APP_ID: &str = "peerscope-viewer";
 /// The storage key of the settings.
 const SETTINGS: &str = "settings";
-/// The key for whether the source pane is shown.
-const SOURCE_PANE: &str = "source pane";
-/// The key of the places of the tabs.
-const LAYOUT: &str = "layout";
 
 /// Shows a window until it is closed.
 ///
@@ -80,27 +74,18 @@ struct Window {
     /// The native file dialog, while it is open.
     dialog: Option<Receiver<Option<Vec<PathBuf>>>>,
     title: String,
-    /// Whether the wait-for graph and the causal past are on only because of command-line flags. If so, they are not
-    /// saved as on.
-    from_flags: [bool; 2],
+    /// Whether the causal past is on only because of `--past`. If so, it is not saved as on.
+    is_past_from_flag: bool,
 }
 
 impl Window {
     fn new(context: &CreationContext<'_>, wish: Wish) -> Window {
-        let Wish { traces, at, waiting, past, follow, .. } = wish.clone();
+        let Wish { traces, at, past, follow, .. } = wish.clone();
         let settings = context.storage.and_then(|storage| eframe::get_value(storage, SETTINGS));
         let mut settings: Settings = settings.unwrap_or_default();
-        let from_flags = [waiting && !settings.waiting, past && !settings.past];
-        settings.waiting |= waiting;
+        let is_past_from_flag = past && !settings.past;
         settings.past |= past;
         let mut app = App::new(settings);
-        app.restore(context.storage.map(stored_layout).unwrap_or_default());
-        if waiting {
-            app.state.tabs.raised.push(Tab::Waiting);
-        }
-        if context.storage.is_some_and(hides_source) {
-            app.apply(&context.egui_ctx, &Command::ToggleSource);
-        }
         app.start_with(&wish);
         app.ask_with(ask::find_program());
         let title = title(&traces);
@@ -109,7 +94,7 @@ impl Window {
         } else if !traces.is_empty() {
             app.open(&context.egui_ctx, traces, at);
         }
-        Window { app, dialog: None, title, from_flags }
+        Window { app, dialog: None, title, is_past_from_flag }
     }
 
     /// Opens the native file dialog when it is requested, and handles its result.
@@ -126,16 +111,6 @@ impl Window {
         self.dialog = None;
         self.app.chose(context, answer);
     }
-}
-
-/// Whether the user closed the source pane. Earlier releases stored nothing about it.
-fn hides_source(storage: &dyn Storage) -> bool {
-    eframe::get_value(storage, SOURCE_PANE) == Some(false)
-}
-
-/// The stored layout, or the default one if there is none or it cannot be read.
-fn stored_layout(storage: &dyn Storage) -> Layout {
-    eframe::get_value(storage, LAYOUT).unwrap_or_default()
 }
 
 /// Shows the native file dialog on its own thread, because it blocks until it is closed.
@@ -161,7 +136,7 @@ impl eframe::App for Window {
         self.app.show(ui);
         self.dialog(ui.ctx());
         let title = match &self.app.loaded {
-            Some(loaded) if let Some(test) = loaded.test_in_numbered_folder() => format!("{test} - Peerscope"),
+            Some(loaded) if let Some(test) = loaded.only_test() => format!("{test} - Peerscope"),
             Some(loaded) => title(&loaded.paths),
             None => self.title.clone(),
         };
@@ -173,12 +148,8 @@ impl eframe::App for Window {
 
     fn save(&mut self, storage: &mut dyn Storage) {
         let mut settings = self.app.state.settings.clone();
-        let [waiting, past] = self.from_flags;
-        settings.waiting &= !waiting;
-        settings.past &= !past;
+        settings.past &= !self.is_past_from_flag;
         eframe::set_value(storage, SETTINGS, &settings);
-        eframe::set_value(storage, SOURCE_PANE, &self.app.state.shows_source);
-        eframe::set_value(storage, LAYOUT, &self.app.layout());
     }
 }
 
@@ -186,14 +157,14 @@ impl eframe::App for Window {
 mod tests {
     use super::*;
     use crate::control::recent::Recent;
-    use crate::control::state::{Grouping, Theme};
+    use crate::control::state::Theme;
 
-    /// Storage with only a layout.
-    struct StoredLayout(String);
+    /// Storage with only the settings.
+    struct Stored(String);
 
-    impl Storage for StoredLayout {
+    impl Storage for Stored {
         fn get_string(&self, key: &str) -> Option<String> {
-            (key == "layout").then(|| self.0.clone())
+            (key == "settings").then(|| self.0.clone())
         }
         fn set_string(&mut self, _: &str, text: String) {
             self.0 = text;
@@ -202,72 +173,23 @@ mod tests {
         fn flush(&mut self) {}
     }
 
-    const FIRST_LAYOUT: &str = include_str!("../../tests/stored/layout.ron");
-
-    /// What a window that starts with this stored text would store.
-    fn after_a_session(text: &str) -> String {
-        let mut storage = StoredLayout(text.to_owned());
-        let mut app = App::new(Settings::default());
-        app.restore(stored_layout(&storage));
-        eframe::set_value(&mut storage, LAYOUT, &app.layout());
-        storage.0
-    }
-
     #[test]
-    fn a_stored_layout_is_kept_apart_from_its_second_log() {
-        let kept = FIRST_LAYOUT.trim().replace("LogByPeer,", "");
-        assert_eq!(after_a_session(FIRST_LAYOUT), kept);
-        let in_front = FIRST_LAYOUT.replace("Some(Source)", "Some(LogByPeer)");
-        assert_eq!(after_a_session(&in_front), kept.replace("Some(Source)", "Some(Events)"));
-        let alone = kept.replace("(1.0,Group([Log]", "(1.0,Group([LogByPeer],Some(LogByPeer))),(1.0,Group([Log]");
-        assert_eq!(after_a_session(&alone), kept);
-    }
-
-    #[test]
-    fn a_log_of_one_column_is_stored() {
-        let merged = after_a_session(FIRST_LAYOUT).replace("[Story])", "[Story],is_log_merged:true)");
-        assert!(after_a_session(&merged).ends_with("is_log_merged:true)"));
-    }
-
-    #[test]
-    fn a_tab_that_the_stored_layout_lacks_joins_the_timeline() {
-        let stored = after_a_session(&FIRST_LAYOUT.replace("Statistics,", ""));
-        assert!(stored.contains("[Story,Timeline,Comparison,Statistics]"), "{stored}");
-    }
-
-    #[test]
-    fn a_damaged_layout_gives_way_to_the_default() {
-        let default = after_a_session("");
-        let whole = FIRST_LAYOUT.replace("closed:[Story]", "closed:[]");
-        assert_ne!(after_a_session(&whole), default);
-        let edits = [("0.5", "NaN"), ("0.5", "0.0"), ("0.5", "-1.0"), ("0.5", "1e30"), ("Findings", "Log")];
-        let edits = edits.into_iter().chain([("Findings", "Unknown"), ("Timeline", ""), ("Story,Timeline", "Story")]);
-        for (old, new) in edits {
-            assert_eq!(after_a_session(&whole.replacen(old, new, 1)), default, "{old} as {new}");
+    fn settings_stored_by_earlier_releases_load() {
+        let first = include_str!("../../tests/stored/0.1.0.settings.ron");
+        let with_dock = include_str!("../../tests/stored/dock.settings.ron");
+        for text in [first, with_dock] {
+            let stored: Settings = eframe::get_value(&Stored(text.into()), SETTINGS).expect("the settings parse");
+            assert_eq!((stored.theme, stored.past, stored.timeline_share), (Theme::Light, true, None));
+            assert_eq!(stored.recent, [Recent { paths: vec!["/tmp/traces/lab.jsonl".into()], is_gone: false }]);
         }
-        assert_eq!(after_a_session(&whole[..whole.len() / 2]), default);
-    }
-
-    /// Read-only storage with what version 0.1.0 saved.
-    struct Stored;
-
-    impl Storage for Stored {
-        fn get_string(&self, key: &str) -> Option<String> {
-            (key == "settings").then(|| include_str!("../../tests/stored/0.1.0.settings.ron").into())
-        }
-        fn set_string(&mut self, _: &str, _: String) {}
-        fn remove_string(&mut self, _: &str) {}
-        fn flush(&mut self) {}
     }
 
     #[test]
-    fn settings_stored_by_the_first_release_load() {
-        let stored: Settings = eframe::get_value(&Stored, SETTINGS).expect("the settings parse");
-        assert_eq!((stored.theme, stored.grouping), (Theme::Light, Grouping::Detector));
-        assert_eq!([stored.findings, stored.details, stored.events, stored.edges], [false; 4]);
-        assert_eq!([stored.waiting, stored.statistics, stored.log, stored.arrows, stored.past], [true; 5]);
-        assert_eq!(stored.recent, [Recent { paths: vec!["/tmp/traces/lab.jsonl".into()], is_gone: false }]);
-        assert!(!hides_source(&Stored));
-        assert_eq!(stored_layout(&Stored), Layout::default());
+    fn the_dividers_and_the_columns_of_the_log_are_stored() {
+        let settings =
+            Settings { timeline_share: Some(300), tabs_share: Some(700), is_log_merged: true, ..Settings::default() };
+        let mut storage = Stored(String::new());
+        eframe::set_value(&mut storage, SETTINGS, &settings);
+        assert_eq!(eframe::get_value(&storage, SETTINGS), Some(settings));
     }
 }

@@ -9,6 +9,7 @@ use eframe::egui::{Event, Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 use peerscope_trace::model::EventId;
 use peerscope_viewer::args::At;
+use peerscope_viewer::command::Command;
 
 fn open(folder: &Folder) -> Viewer {
     Viewer::open(&[&folder.file("lab.jsonl", TWO_LEADERS)], Some(At::Event(5)))
@@ -168,8 +169,9 @@ fn a_half_typed_note_survives_changes_by_another_window() {
     one.press(Key::M);
     one.0.get_by_label("bookmark note").type_text("draft");
     one.settle();
-    for (key, note) in [(Key::K, "earlier"), (Key::J, "same event")] {
-        other.press(key);
+    for (event, note) in [(4, "earlier"), (5, "same event")] {
+        let context = other.0.ctx.clone();
+        other.0.state_mut().apply(&context, &Command::Select(EventId(event)));
         bookmark(&mut other, note);
         focus(&mut one);
     }

@@ -1,6 +1,5 @@
 //! End-to-end tests of the cluster state panel, which shows each Raft peer's variables and log.
 
-use eframe::egui::{Key, Modifiers};
 use egui_kittest::kittest::Queryable;
 use peerscope_trace::model::EventId;
 use peerscope_viewer::args::At;
@@ -30,40 +29,33 @@ fn old_term_committed() -> Viewer {
     viewer
 }
 
-fn is_open(viewer: &Viewer) -> bool {
-    viewer.0.query_by_label_contains("Cluster after event").is_some()
+#[test]
+fn the_logs_of_seven_peers_and_their_divergence_fit_in_200_points() {
+    let viewer = old_term_committed();
+    let title = viewer.0.get_by_label_contains("Cluster at ").rect();
+    let chips = ["peer 0: entries 1500 to 2000 of term 2", "peer 6: entries 1500 to 2000 of term 3"];
+    let [first, last] = chips.map(|chip| viewer.0.get_by_label(chip).rect());
+    assert_eq!(first.left(), last.left());
+    assert!(last.bottom() < (title.top() + 200.0).min(720.0) && last.right() < 1280.0, "{last}");
 }
 
 #[test]
-fn a_log_finding_shows_its_entry_on_seven_peers_in_200_points() {
+fn two_clicks_show_what_happened_to_an_entry_and_leave_the_cursor() {
     let mut viewer = old_term_committed();
-    let title = viewer.0.get_by_label_contains("Cluster after event #10 ").rect();
-    for entry in ["peer 0: entry 700 of term 2", "peer 6: entry 700 of term 2", "peer 6: entry 1500 of term 3"] {
-        let rect = viewer.0.get_by_label_contains(entry).rect();
-        assert!(rect.bottom() < (title.top() + 200.0).min(720.0) && rect.right() < 1280.0, "{entry}: {rect}");
+    let title = |viewer: &Viewer| viewer.0.get_by_label_contains("Cluster at ").value();
+    let before = title(&viewer);
+    for label in ["peer 3: entries 1 to 1499 of term 2", "entry 8"] {
+        viewer.0.get_by_label(label).click();
+        viewer.0.run_ok();
     }
-    viewer.0.get_by_label_contains("peer 6: entry 1500 ").click();
-    viewer.0.run_ok();
-    assert_eq!(viewer.app().state.event, Some(EventId(6)));
-    viewer.press(Key::Num7);
-    assert!(!is_open(&viewer));
+    viewer.0.get_by_label("Entry 8 of term 2: committed");
+    assert_eq!((viewer.app().state.event, title(&viewer)), (Some(EventId(3)), before));
 }
 
 #[test]
-fn keys_skip_events_that_change_nothing() {
-    let mut viewer = old_term_committed();
-    for (key, event) in [(Key::K, 7), (Key::K, 6), (Key::J, 7), (Key::J, 10), (Key::J, 10)] {
-        viewer.press_with(Modifiers::SHIFT, key);
-        viewer.0.get_by_label_contains(&format!("Cluster after event #{event} "));
-    }
-}
-
-#[test]
-fn other_runs_show_it_on_request() {
-    for (trace, label) in [(TWO_LEADERS, "Cluster after event"), (CLEAN, "no Raft state")] {
-        let mut viewer = Viewer::open(&[&Folder::new().file("lab.jsonl", trace)], None);
-        assert!(viewer.0.query_by_label_contains(label).is_none());
-        viewer.press(Key::Num7);
-        viewer.0.get_by_label_contains(label);
+fn a_run_without_raft_has_its_tasks_and_locks_instead() {
+    for (trace, has_raft) in [(TWO_LEADERS, true), (CLEAN, false)] {
+        let viewer = Viewer::open(&[&Folder::new().file("lab.jsonl", trace)], None);
+        assert_eq!((viewer.shows("Cluster a"), viewer.shows("Wait-for graph at")), (has_raft, !has_raft));
     }
 }

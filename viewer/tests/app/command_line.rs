@@ -129,6 +129,6 @@ fn options_choose_the_rules_the_filter_and_the_view() {
     };
     assert!(draw(&["--settings", &rules]).contains("one-decision/1"));
     let log = draw(&["--settings", "none", "--view", "log", "--where", "-topic:timer"]);
-    assert!(log.contains("begins 7") && !log.contains("expired") && !log.contains(">Findings<"));
+    assert!(log.contains("begins 7") && !log.contains("expired"));
     assert_refused(&viewer(&[&trace, "--svg", &svg, "--settings", &bad]), &["bad.toml"]);
 }

@@ -124,6 +124,21 @@ impl Viewer {
         self.settle();
     }
 
+    /// Clicks the only button with exactly this label, apart from the name of its key.
+    pub(crate) fn button(&mut self, label: &str) {
+        let is_wanted = |own: String| own == label || own.rsplit_once(' ').is_some_and(|(title, _key)| title == label);
+        self.0.get_by(|node| node.role() == Role::Button && node.label().is_some_and(is_wanted)).click();
+        self.0.run_ok();
+        self.settle();
+    }
+
+    /// Clicks something in the log's popup, and closes that again.
+    pub(crate) fn choose_lines(&mut self, label: &str) {
+        for label in ["Lines ▾", label, "Lines ▾"] {
+            self.click(label);
+        }
+    }
+
     /// Replaces the text of the filter, and leaves its field.
     pub(crate) fn filter(&mut self, text: &str) {
         self.press(Key::Slash);

@@ -1,6 +1,7 @@
 //! The sequence diagrams that the user asks for.
 
-use eframe::egui::{Key, Modifiers};
+use eframe::egui::epaint::TextShape;
+use eframe::egui::{Key, Modifiers, Shape};
 use egui_kittest::kittest::Queryable;
 
 use super::common::{COMMIT, Viewer};
@@ -8,7 +9,6 @@ use super::common::{COMMIT, Viewer};
 #[test]
 fn a_log_line_leads_to_the_diagram_of_its_past() {
     let mut viewer = Viewer::laptop(COMMIT);
-    viewer.press(Key::Num9);
     viewer.click("commit=true");
     viewer.click("What led to this?");
     let expected = [
@@ -19,8 +19,10 @@ fn a_log_line_leads_to_the_diagram_of_its_past() {
         "step 5: peer 1: 2pc.decide txn=7 commit=true",
     ];
     assert_eq!(viewer.rows(), expected);
-    [Key::ArrowUp, Key::Y, Key::Y].into_iter().for_each(|key| viewer.press(key));
-    assert_eq!(viewer.rows(), expected, "the timeline leads back to the same diagram");
+    viewer.press(Key::ArrowUp);
+    viewer.tab("Log");
+    viewer.tab("Story");
+    assert_eq!(viewer.rows(), expected, "the tab leads back to the same diagram");
     viewer.click("Locks and tasks");
     assert!(viewer.shows("step 5: peer 1 acquires"));
 }
@@ -28,8 +30,7 @@ fn a_log_line_leads_to_the_diagram_of_its_past() {
 #[test]
 fn a_marked_range_is_drawn_under_the_filter() {
     let mut viewer = Viewer::laptop(COMMIT);
-    viewer.press(Key::Num9);
-    viewer.click("peer 0: begins 7");
+    viewer.click("peer 0: t1 ballot: begins 7");
     viewer.0.get_by_label_contains("commit=false").click_modifiers(Modifiers::SHIFT);
     viewer.0.run_ok();
     viewer.press_with(Modifiers::SHIFT, Key::Z);
@@ -44,15 +45,14 @@ fn a_marked_range_is_drawn_under_the_filter() {
 fn a_long_past_opens_at_its_end_with_its_headings_and_has_pages() {
     let lines = (0..70).map(|n| format!("{{\"ts\":{n},\"peer\":0,\"kind\":\"tick\",\"n\":{n}}}\n"));
     let mut viewer = Viewer::laptop(&format!("{{\"peerscope\":1,\"unit\":\"ns\"}}\n{}", String::from_iter(lines)));
-    [Key::Num9, Key::Num1, Key::Num2, Key::Num9]
-        .into_iter()
-        .chain([Key::PageDown; 5])
-        .for_each(|key| viewer.press(key));
+    viewer.click("Enlarge");
+    viewer.press(Key::End);
     assert!(viewer.painted("tick n=69").is_some());
     viewer.press(Key::Z);
     assert!(viewer.painted("peer 0: tick n=69").is_some());
-    let heading = viewer.painted("peer 0").expect("the heading is painted");
-    assert!(heading.top() < 170.0, "{heading}");
+    let is_heading =
+        |text: &TextShape| text.galley.text() == "peer 0" && (36.0..170.0).contains(&text.pos.y) && text.pos.x < 900.0;
+    assert!(viewer.0.output().shapes.iter().any(|it| matches!(&it.shape, Shape::Text(text) if is_heading(text))));
     viewer.click("Earlier");
     assert_eq!(viewer.rows().last().unwrap(), "step 9: peer 0: tick n=8");
 }

@@ -69,6 +69,7 @@ impl Lab {
         let mut viewer = Viewer::of_size([1280.0, 720.0]);
         viewer.0.state_mut().ask_with(Some(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/app/fake-peerscope")));
         viewer.load(&[&folder.file("run.jsonl", trace)], Some(At::Event(0)));
+        viewer.tab("Source");
         Lab { viewer, folder }
     }
 
@@ -179,7 +180,9 @@ fn a_click_on_a_line_lists_its_executions_and_a_click_on_one_goes_there() {
     assert_eq!(lab.viewer.app().state.event, Some(EventId(1)), "the last event of its own task");
     assert!(lab.viewer.shows(&format!("Source: {FILE}:7")), "the source stays at the line");
 
-    lab.viewer.press(Key::J);
+    let context = lab.viewer.0.ctx.clone();
+    lab.viewer.0.state_mut().apply(&context, &Select(EventId(2)));
+    lab.viewer.settle();
     assert!(lab.viewer.shows("Source: tests/app/main.rs:1") && lab.selected_rows().is_empty());
     lab.viewer.press(Key::Backspace);
     assert_eq!(lab.selected_rows(), [SECOND_ROW]);
@@ -198,7 +201,7 @@ fn the_question_is_about_the_test_of_the_selected_event() {
     lab.viewer.load(&[&files[0], &files[1]], None);
     let context = lab.viewer.0.ctx.clone();
     lab.viewer.0.state_mut().apply(&context, &Select(EventId(4)));
-    lab.viewer.settle();
+    lab.viewer.tab("Source");
     lab.click_line(7);
     assert!(lab.calls().last().expect("a call").ends_with(&format!("|--recorded|--|other.jsonl|{FILE}:7|")));
     lab.viewer.click("14.000, 1, 2, true, n=2");
@@ -210,17 +213,19 @@ fn the_question_is_about_the_test_of_the_selected_event() {
 }
 
 #[test]
-fn keys_list_and_step_through_executions() {
+fn the_arrow_keys_step_through_executions() {
     let mut lab = Lab::new(&[("print.json", &two_executions("n"))]);
-    lab.viewer.press_with(Modifiers::ALT, Key::E);
-    lab.viewer.settle();
-    for (key, row) in [(Key::F8, FIRST_ROW), (Key::F8, SECOND_ROW), (Key::F7, FIRST_ROW), (Key::F7, FIRST_ROW)] {
-        lab.viewer.press_with(Modifiers::SHIFT, key);
+    lab.click_line(7);
+    for (key, row) in [
+        (Key::ArrowDown, FIRST_ROW),
+        (Key::ArrowDown, SECOND_ROW),
+        (Key::ArrowUp, FIRST_ROW),
+        (Key::ArrowUp, FIRST_ROW),
+    ] {
+        lab.viewer.press(key);
         assert_eq!(lab.selected_rows(), [row]);
     }
     assert_eq!(lab.viewer.app().message(), Some("no earlier execution is listed"));
-    lab.viewer.press_with(Modifiers::SHIFT | Modifiers::ALT, Key::E);
-    assert!(lab.viewer.rows().is_empty());
 }
 
 #[test]

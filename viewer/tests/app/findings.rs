@@ -54,7 +54,7 @@ fn a_failed_test_opens_at_its_finding() {
         {"ts":2,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"no leader"}"#;
     let viewer = open(events, None);
     assert_eq!(selected(&viewer), "test-failed/1");
-    assert!(shows(&viewer, "test failed: no leader"));
+    assert!(shows(&viewer, "failed, 1 error") && shows(&viewer, "no leader"));
 }
 
 #[test]
@@ -67,10 +67,10 @@ fn a_cycle_is_unconfirmed_if_another_task_may_release_the_lock() {
         {"ts":6,"task":2,"kind":"lock.wait","lock":"a"}"#;
     for (events, last, certain) in [(cycle.to_owned(), 3, true), (format!("{handoff}\n{cycle}"), 5, false)] {
         let mut viewer = open(&events, Some(At::Event(last)));
-        viewer.press(Key::Num4);
+        viewer.tab("Tasks");
         viewer.settle();
-        assert_eq!(shows(&viewer, "2 of them in a deadlock cycle"), certain);
-        assert_eq!(shows(&viewer, "1 unconfirmed cycle"), !certain);
+        assert_eq!(shows(&viewer, "deadlock cycle: 2 tasks"), certain);
+        assert_eq!(shows(&viewer, "wait for each other (unconfirmed"), !certain);
     }
 }
 
@@ -82,6 +82,6 @@ fn a_bug_without_a_link_to_the_failure_is_not_called_its_root_cause() {
         {"ts":4,"test":"T","task":1,"kind":"lock.wait","lock":1}
         {"ts":5,"test":"T","task":3,"kind":"test.end","verdict":"fail","why":"got 0"}"#;
     let viewer = open(events, Some(At::Finding("self-deadlock/1".into())));
-    assert!(shows(&viewer, "no link to the failure") && shows(&viewer, "which led to"));
+    assert!(shows(&viewer, "no link to the failure") && shows(&viewer, "led to "));
     assert!(!shows(&viewer, "root cause"));
 }

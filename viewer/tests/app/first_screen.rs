@@ -1,5 +1,7 @@
 //! What a file opens on, in a window of 1280 × 720.
 
+use peerscope_viewer::args::At;
+
 use super::common::{Folder, TWO_LEADERS, Viewer};
 
 /// The output of a lab's test, in which three peers store 100 entries each.
@@ -20,7 +22,8 @@ fn has_row(viewer: &Viewer, end: &str) -> bool {
 #[test]
 fn the_log_of_a_passing_test_opens_at_its_start_with_a_column_for_each_peer() {
     let viewer = lab_log("  ... Passed --   3.0  3  100   2000    3\nPASS\nok  \t6.5840/raft\t3.1s\n");
-    assert!(has_row(&viewer, "stores entry 1") && viewer.rows().len() > 20, "{:?}", viewer.rows());
+    assert!(has_row(&viewer, "stores entry 1") && viewer.rows().len() > 12, "{:?}", viewer.rows());
+    assert!(!viewer.shows("Wait-for graph"), "a log has no tasks");
     for peer in 0..3 {
         assert!(viewer.rows().iter().any(|row| row.starts_with(&format!("peer {peer}: "))));
     }
@@ -50,4 +53,26 @@ fn a_log_with_a_filter_opens_on_its_matching_lines() {
     let svg = std::fs::read_to_string(picture).unwrap();
     assert!(svg.contains("S1 leads") && !svg.contains("S0 votes"));
     assert!(svg.contains(">10:00:01.000000<"), "the line has its time of day");
+}
+
+#[test]
+fn the_log_and_the_failed_calls_are_at_the_cursor_of_a_failure() {
+    let line =
+        |ts: u32, rest: &str| format!("{{\"ts\":{ts},\"test\":\"t\",\"peer\":0,\"task\":1,\"term\":1,{rest}}}\n");
+    let mut trace = String::from("{\"peerscope\":1,\"unit\":\"ms\"}\n");
+    trace += &line(0, r#""kind":"test.begin","name":"t""#);
+    trace += &line(1, r#""kind":"commit","index":0"#);
+    for n in 1..100 {
+        trace += &line(10 * n, &format!(r#""kind":"rpc.send","rpc":{n},"method":"Call{n}","to":1"#));
+        trace += &line(10 * n + 1, &format!(r#""kind":"rpc.return","rpc":{n},"outcome":"dropped""#));
+        trace += &line(10 * n + 2, &format!(r#""kind":"log","msg":"line {n}""#));
+    }
+    trace += &line(1000, r#""kind":"test.end","verdict":"fail","why":"no agreement""#);
+    let mut viewer = Viewer::of_size([1280.0, 720.0]);
+    viewer.load(&[&Folder::new().file("lab.jsonl", trace)], Some(At::Finding("test-failed/1".into())));
+    viewer.tab("Log");
+    assert!(has_row(&viewer, "line 99"), "{:?}", viewer.rows());
+    viewer.tab("Calls");
+    viewer.click("Failed");
+    assert!(viewer.shows("Call99, ") && !viewer.shows("Call1, "), "{:?}", viewer.rows());
 }

@@ -197,7 +197,7 @@ fn examples_run_and_print_what_the_documentation_quotes() {
 }
 
 #[test]
-#[ignore = "needs Go; .ci/run installs it"]
+#[ignore = "needs Go; .ci/long runs it"]
 fn searches_of_the_samples_print_what_the_guides_quote() {
     let mut pages = pages();
     pages.retain(|(_, page)| blocks(page).any(|(info, _)| info == SAMPLE));

@@ -13,8 +13,8 @@ use peerscope_viewer::args::At;
 
 /// Presses a range of navigation keys, to check that none panics.
 fn walk(viewer: &mut Viewer) {
-    use Key::{A, ArrowDown, ArrowRight, Backspace, D, Enter, G, J, N, Num0, PageDown, Period, S, W};
-    for key in [Num0, N, Period, Enter, ArrowRight, ArrowDown, J, W, W, D, A, S, PageDown, G, G, Backspace] {
+    use Key::{A, ArrowDown, ArrowRight, Backspace, D, Enter, G, J, N, Num0, PageDown, S, W, Y};
+    for key in [Num0, N, Y, Y, Y, Y, Y, Y, Enter, ArrowRight, ArrowDown, J, W, W, D, A, S, PageDown, G, G, Backspace] {
         viewer.press(key);
     }
 }
@@ -32,7 +32,7 @@ fn a_truncated_trace_is_shown_or_refused() {
             Some(loaded) => {
                 opened += 1;
                 let whole = loaded.run.problems().is_empty();
-                let clean = viewer.0.query_all_by_label("clean").next().is_some();
+                let clean = viewer.0.query_all_by_label("no findings ▾").next().is_some();
                 assert!(whole || !clean, "{length} bytes are not clean");
             }
             None => assert!(viewer.app().message().is_some(), "{length} bytes"),
@@ -191,5 +191,5 @@ fn a_dropped_folder_of_logs_is_opened() {
     viewer.0.input_mut().dropped_files = vec![Arc::new(Dropped(folder.path("logs")))];
     viewer.0.step();
     viewer.settle();
-    super::newcomer::assert_has_both_logs(&mut viewer);
+    super::newcomer::assert_has_both_logs(&viewer);
 }

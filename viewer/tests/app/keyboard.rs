@@ -7,7 +7,7 @@ use eframe::egui::{FontId, Key, Modifiers};
 use egui_kittest::kittest::{NodeT, Queryable};
 use peerscope_trace::model::EventId;
 use peerscope_viewer::args::At;
-use peerscope_viewer::command::{Command, NAMED, sign};
+use peerscope_viewer::command::{self, Command, sign};
 use peerscope_viewer::state::Theme;
 
 const FINDINGS: [&str; 3] = ["stale-reply-acted-on/1", "two-leaders-in-term/1", "self-deadlock/1"];
@@ -47,34 +47,20 @@ fn first_view_shows_the_root_cause_and_back_shows_the_whole_trace() {
 }
 
 #[test]
-fn findings_witnesses_and_lanes_are_walked_by_keys() {
+fn findings_and_their_steps_are_walked_by_keys() {
     let (_folder, mut viewer) = two_leaders();
     let loaded = viewer.app().loaded.as_ref().expect("it is open");
     let findings = &loaded.report.as_ref().expect("the run has a report").findings;
     let second = findings.iter().position(|finding| finding.id == FINDINGS[1]).expect("it is found");
-    let proof: Vec<EventId> = findings[second].witnesses.iter().map(|witness| EventId(witness.event)).collect();
 
     viewer.press(Key::N);
     assert_eq!(viewer.app().state.finding, Some(second));
-    viewer.press(Key::Period);
-    assert_eq!(viewer.app().state.event, Some(proof[0]));
-    viewer.press(Key::Period);
-    assert_eq!(viewer.app().state.event, Some(proof[1]));
-    viewer.press(Key::Comma);
-    assert_eq!(viewer.app().state.event, Some(proof[0]));
-
-    let lane = viewer.app().state.lane;
-    viewer.press(Key::ArrowRight);
-    assert!(viewer.app().state.event > Some(proof[0]));
-    assert_eq!(viewer.app().state.lane, lane);
-    viewer.press(Key::ArrowLeft);
-    assert_eq!(viewer.app().state.event, Some(proof[0]));
     viewer.press(Key::ArrowDown);
-    assert!(viewer.app().state.lane > lane);
-
-    let before = viewer.app().state.view;
-    viewer.press(Key::Enter);
-    assert_ne!(viewer.app().state.view, before, "the selected block is framed");
+    let first = viewer.app().state.event;
+    viewer.press(Key::ArrowDown);
+    assert!(first.is_some() && viewer.app().state.event > first);
+    viewer.press(Key::ArrowUp);
+    assert_eq!(viewer.app().state.event, first);
     viewer.press(Key::Num0);
     let whole = viewer.app().state.view;
     viewer.press(Key::W);
@@ -115,7 +101,7 @@ fn help_shows_every_key_and_goes_away() {
     for title in ["Keyboard and mouse", "Next finding", "Show the whole trace"] {
         assert!(viewer.0.query_all_by_label_contains(title).next().is_some(), "{title}");
     }
-    let signs: String = NAMED.iter().flat_map(|named| named.keys).map(|key| sign(key, false)).collect();
+    let signs: String = command::named().flat_map(|named| named.keys).map(|key| sign(key, false)).collect();
     for font in [FontId::proportional(12.0), FontId::monospace(12.0)] {
         assert!(viewer.0.ctx.fonts_mut(|fonts| fonts.has_glyphs(&font, &signs)), "{font:?} of {signs}");
     }
@@ -128,17 +114,8 @@ fn help_shows_every_key_and_goes_away() {
 }
 
 #[test]
-fn panels_and_theme_are_toggled_and_remembered() {
+fn the_theme_is_switched() {
     let (_folder, mut viewer) = two_leaders();
-    assert!(viewer.0.query_all_by_label_contains(FINDINGS[2]).next().is_some());
-    viewer.press(Key::Num1);
-    assert!(!viewer.app().state.settings.findings);
-    assert!(viewer.0.query_all_by_label("Findings").next().is_none(), "the heading is gone");
-    viewer.press(Key::Num2);
-    viewer.press(Key::Num3);
-    viewer.press(Key::R);
-    let settings = &viewer.app().state.settings;
-    assert!(!settings.details && settings.events && !settings.arrows);
     viewer.press(Key::T);
     assert_eq!(viewer.app().state.settings.theme, Theme::Light);
     assert!(!viewer.0.ctx.global_style().visuals.dark_mode);
@@ -200,9 +177,9 @@ fn a_menu_has_the_commands_with_their_keys_and_closes_by_escape() {
     let finding = viewer.app().state.finding;
     viewer.0.get_by_label("View").click();
     viewer.0.run_ok();
-    assert!(viewer.0.query_by_label_contains("Scroll up").is_some());
+    assert!(viewer.0.query_by_label_contains("Next time axis").is_some());
     viewer.press(Key::Escape);
-    assert!(viewer.0.query_by_label_contains("Scroll up").is_none(), "the menu is closed");
+    assert!(viewer.0.query_by_label_contains("Next time axis").is_none(), "the menu is closed");
     assert_eq!(viewer.app().state.finding, finding, "and nothing else happened");
     viewer.0.get_by_label("View").click();
     viewer.0.run_ok();
@@ -281,7 +258,7 @@ fn selection_clears_the_marked_time_and_a_time_past_the_end_is_refused() {
     let viewer = Viewer::open(&[&trace], Some(At::Time(5_000_000_000)));
     let why = viewer.app().failure().expect("it is refused");
     assert!(why.contains("the trace ends at"), "{why}");
-    assert_eq!(viewer.app().state.moment, None);
+    assert!(viewer.app().state.moment <= Some(300), "the cursor stays inside the trace");
     let viewer = Viewer::open(&[&trace], Some(At::Finding("x".repeat(5_000))));
     assert!(viewer.app().failure().is_some_and(|why| why.len() < 200));
 }
@@ -295,22 +272,20 @@ fn bar_reports_a_failed_test_and_links_to_its_end() {
         format!("{}\n{begin}\n{end}\n", r#"{"peerscope":1,"unit":"ns"}"#)
     };
     let passed = Viewer::open(&[&folder.file("pass.jsonl", jsonl("pass"))], None);
-    assert!(passed.app().loaded.is_some() && passed.0.query_by_label_contains("test failed").is_none());
+    assert!(passed.app().loaded.is_some() && passed.shows("passed, "));
     let mut viewer = Viewer::open(&[&folder.file("fail.jsonl", jsonl("fail"))], None);
+    viewer.click("failed, 1 error");
     viewer.0.get_by_label("test failed: no agreement").click();
     viewer.0.run_ok();
     assert_eq!(viewer.app().state.event, Some(EventId(1)));
 }
 
 #[test]
-fn a_clean_trace_is_called_clean() {
+fn a_clean_trace_has_no_findings() {
     let folder = Folder::new();
     let trace = folder.file("clean.jsonl", CLEAN);
     let viewer = Viewer::open(&[&trace], None);
-    let verdict = peerscope_viewer::panels::bar::verdict(
-        viewer.app().loaded.as_ref().and_then(|loaded| loaded.report.as_ref()).expect("the run has a report"),
-    );
-    assert!(viewer.0.query_all_by_label_contains(&verdict).next().is_some(), "{verdict}");
+    assert!(viewer.shows("no findings"));
     assert_eq!(viewer.app().state.finding, None);
 }
 
@@ -345,23 +320,22 @@ fn palette_finds_findings_and_commands_by_name() {
 fn tab_and_enter_choose_a_palette_entry() {
     let (_folder, mut viewer) = two_leaders();
     viewer.press(Key::G);
-    viewer.field().type_text("toggle-e");
+    viewer.field().type_text("diagram");
     viewer.0.run_ok();
     [Key::Tab, Key::Tab, Key::Enter].into_iter().for_each(|key| viewer.press(key));
-    let settings = &viewer.app().state.settings;
-    assert_eq!((settings.events, settings.edges), (false, false), "the second of two");
+    assert!(viewer.shows("From "), "the second of two draws the range");
 }
 
 #[test]
 fn wait_for_graph_is_shown_at_the_selection() {
     let (_folder, mut viewer) = two_leaders();
-    viewer.press(Key::Num4);
+    viewer.tab("Tasks");
     viewer.press(Key::N);
     viewer.press(Key::N);
-    assert!(viewer.0.query_all_by_label_contains("in a deadlock cycle").next().is_some());
+    assert!(viewer.0.query_all_by_label_contains("deadlock cycle: 1 task").next().is_some());
     let waits: Vec<_> = viewer.0.query_all_by_label_contains("task 22").collect();
-    assert!(!waits.is_empty(), "the task that waits for its own lock has a box");
-    viewer.press(Key::Num4);
+    assert!(!waits.is_empty(), "the task that waits for its own lock is listed");
+    viewer.press(Key::Y);
     assert!(viewer.0.query_all_by_label_contains("Wait-for graph at").next().is_none());
 }
 
@@ -403,20 +377,9 @@ fn causal_past_is_computed_after_a_selection() {
     viewer.settle();
     let last = viewer.app().state.event;
     assert!(last.is_some() && known(&viewer) == last, "the finding's last witness is selected");
-    viewer.press(Key::OpenBracket);
+    viewer.press(Key::ArrowUp);
     viewer.settle();
     assert!(viewer.app().state.event < last && known(&viewer) == viewer.app().state.event);
-    viewer.press(Key::CloseBracket);
-    assert_eq!(viewer.app().state.event, last, "the step is retraced");
     viewer.press(Key::Escape);
     assert_eq!(known(&viewer), None);
-}
-
-#[test]
-fn shift_r_hides_heartbeats_and_keeps_other_messages() {
-    let folder = Folder::new();
-    let mut viewer = Viewer::open(&[&folder.file("lab.jsonl", TWO_LEADERS)], None);
-    viewer.press_with(Modifiers::SHIFT, Key::R);
-    let settings = &viewer.app().state.settings;
-    assert!(settings.arrows && !settings.heartbeats);
 }

@@ -1,13 +1,14 @@
 //! End-to-end tests of hiding, filtering and reordering the timeline's lanes with the mouse and the keyboard.
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
-use eframe::egui::{Key, Modifiers};
+use eframe::egui::Key;
 use egui_kittest::kittest::Queryable;
 
 fn two_leaders() -> (Folder, Viewer) {
     let folder = Folder::new();
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
-    let mut viewer = Viewer::open(&[&trace], None);
+    let mut viewer = Viewer::of_size([1400.0, 1600.0]);
+    viewer.load(&[&trace], None);
     viewer.press(Key::Escape);
     (folder, viewer)
 }
@@ -34,14 +35,14 @@ fn a_right_click_hides_lanes_and_a_chip_brings_them_back() {
     viewer.0.get_by_label("Hide the whole group").click();
     viewer.0.run_ok();
     assert!(!shows(&viewer, "group peer 1"));
-    viewer.press_with(Modifiers::SHIFT, Key::X);
+    viewer.click("lanes hidden");
     assert!(shows(&viewer, "group peer 1"));
 }
 
 #[test]
 fn typing_filters_the_lanes() {
     let (_folder, mut viewer) = two_leaders();
-    viewer.press(Key::V);
+    viewer.click("Filter lanes…");
     let field = viewer.field();
     assert!(field.is_focused(), "the field has the focus at once");
     field.type_text("task -peer");
@@ -49,29 +50,13 @@ fn typing_filters_the_lanes() {
     assert!(!shows(&viewer, "lane raft, peer 0") && shows(&viewer, "hidden"));
     viewer.press(Key::Enter);
     assert!(shows(&viewer, "lane filter"), "the field stays visible while the filter is set");
-    viewer.press(Key::V);
+    viewer.click("lane filter");
     viewer.press(Key::Escape);
     assert!(shows(&viewer, "lane raft, peer 0") && !shows(&viewer, "hidden"));
     assert!(!shows(&viewer, "lane filter"));
     viewer.0.get_by_label("Filter lanes…").click();
     viewer.0.run_ok();
     assert!(viewer.field().is_focused());
-}
-
-#[test]
-fn peers_are_moved_by_keys() {
-    let (_folder, mut viewer) = two_leaders();
-    let top = |viewer: &Viewer, name: &str| viewer.0.get_by_label(name).rect().top();
-    viewer.press(Key::ArrowRight);
-    let first = viewer.app().state.lane.expect("a lane is selected");
-    let groups = &viewer.app().loaded.as_ref().expect("it is open").scene.groups;
-    let place = groups.iter().position(|group| group.lanes.contains(&first)).expect("it is in a group");
-    let [moved, other] = [place, place + 1].map(|place| format!("group {}", groups[place].label));
-    assert!(top(&viewer, &moved) < top(&viewer, &other));
-    viewer.press_with(Modifiers::ALT, Key::ArrowDown);
-    assert!(top(&viewer, &moved) > top(&viewer, &other));
-    viewer.press_with(Modifiers::ALT, Key::ArrowUp);
-    assert!(top(&viewer, &moved) < top(&viewer, &other));
 }
 
 #[test]
@@ -86,7 +71,6 @@ fn the_picker_lists_verdicts_and_switches_tests() {
 "#;
     let folder = Folder::new();
     let mut viewer = Viewer::open(&[&folder.file("tests.jsonl", jsonl)], None);
-    viewer.press(eframe::egui::Key::Y);
     assert!(shows(&viewer, "group peer 1") && !shows(&viewer, "group peer 0"));
     viewer.0.get_by_value("rejoin: failed, 1 error").click();
     viewer.0.run_ok();

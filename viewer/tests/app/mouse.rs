@@ -54,11 +54,11 @@ fn type_filter(viewer: &mut Viewer, text: &str) {
 fn show_the_lines_of_one_peer() {
     let mut viewer = Viewer::laptop(COMMIT);
     viewer.tab("Log");
-    right_click(&mut viewer, "peer 0: begins 7");
+    right_click(&mut viewer, "peer 0: t1 ballot: begins 7");
     viewer.click("Show only peer 0");
-    assert_eq!(viewer.rows(), ["peer 0: begins 7"]);
-    viewer.click("all peers");
-    right_click(&mut viewer, "peer 0: begins 7");
+    assert_eq!(viewer.rows(), ["peer 0: t1 leader", "peer 0: t1 ballot: begins 7"]);
+    viewer.choose_lines("all peers");
+    right_click(&mut viewer, "peer 0: t1 ballot: begins 7");
     viewer.click("Hide peer 0");
     assert!(viewer.rows().len() == 4 && !viewer.shows("begins 7"));
 }
@@ -68,7 +68,7 @@ fn filter_by_text_from_the_first_screen() {
     let mut viewer = Viewer::laptop(TWO_LEADERS);
     type_filter(&mut viewer, "candidate");
     let rows = viewer.rows();
-    assert!(!rows.is_empty() && rows.iter().all(|row| row.ends_with("role=candidate")), "{rows:?}");
+    assert!(!rows.is_empty() && rows.iter().all(|row| row.ends_with(" candidate")), "{rows:?}");
     viewer.click("clear");
     assert!(viewer.rows().len() > rows.len());
 }
@@ -76,9 +76,8 @@ fn filter_by_text_from_the_first_screen() {
 #[test]
 fn go_from_a_finding_to_its_source_line_and_its_executions() {
     let mut viewer = Viewer::laptop(SELF_DEADLOCK);
-    viewer.click("Close Source");
     assert_eq!(viewer.painted("use std::fs;"), None);
-    right_click(&mut viewer, "error self-deadlock/1");
+    right_click(&mut viewer, "⊗ self-deadlock/1");
     viewer.click("Show the source line");
     let line = viewer.painted("use std::fs;").expect("the line can be seen");
     right_click_at(&mut viewer, line.center());
@@ -88,7 +87,6 @@ fn go_from_a_finding_to_its_source_line_and_its_executions() {
 #[test]
 fn see_who_held_a_lock() {
     let mut viewer = Viewer::laptop(CONTENDED);
-    viewer.tab("Timeline");
     let lane = viewer.0.get_by_label_contains("lane task 3").rect();
     right_click_at(&mut viewer, pos2(900.0, lane.center().y));
     let [longest, first] = [2, 1].map(|task| viewer.0.get_by_label_contains(&format!("holder: task {task}")).rect());
@@ -103,10 +101,8 @@ fn go_from_the_statistics_to_all_of_the_longest_wait() {
     lines.insert(5, r#"{"ts":10,"peer":0,"task":4,"kind":"lock.wait","lock":"mu"}"#);
     lines.insert(9, r#"{"ts":51,"peer":0,"task":4,"kind":"lock.acquire","lock":"mu","seq":4}"#);
     let mut viewer = Viewer::laptop(&(lines.join("\n") + "\n"));
-    viewer.0.get_by_label("Panels").click();
-    viewer.0.run_ok();
-    viewer.click("Statistics");
-    viewer.click("Histograms");
+    viewer.tab("Locks");
+    viewer.click("Contention");
     viewer.0.get_by_label_contains("the longest 49 ms, held by task 2").scroll_to_me();
     viewer.0.run_ok();
     viewer.click("the longest 49 ms, held by task 2");
@@ -117,7 +113,6 @@ fn go_from_the_statistics_to_all_of_the_longest_wait() {
 #[test]
 fn hide_a_lane_from_the_timeline() {
     let mut viewer = Viewer::laptop(CONTENDED);
-    viewer.tab("Timeline");
     let lane = viewer.0.get_by_label_contains("lane task 3").rect();
     right_click_at(&mut viewer, pos2(1000.0, lane.center().y));
     assert!(viewer.shows("Zoom in here"));
@@ -133,8 +128,8 @@ fn go_from_a_step_to_the_log_and_to_what_led_to_it() {
     assert!(viewer.shows("Show in the log"), "a second right click moves the menu");
     viewer.click("Show in the log");
     let selected = viewer.app().state.event.expect("the step is selected");
-    assert!(!viewer.shows("step 1: ") && viewer.shows("All events"));
-    right_click(&mut viewer, "peer 1: role role=candidate");
+    assert!(!viewer.shows("step 1: "));
+    right_click(&mut viewer, "peer 1: t2 candidate");
     viewer.0.get_all_by_label("What led to this?").last().unwrap().click();
     viewer.0.run_ok();
     assert!(viewer.shows("What led to event #") && viewer.app().state.event != Some(selected));
@@ -146,7 +141,7 @@ fn a_menu_in_the_corner_stays_inside_the_window() {
     viewer.tab("Log");
     let row = viewer.0.get_all_by_role(Role::Row).last().unwrap().rect();
     right_click_at(&mut viewer, pos2(row.right() - 2.0, row.top() + 2.0));
-    for entry in ["Show on the timeline", "Copy as text"] {
+    for entry in ["Zoom to it on the timeline", "Copy as text"] {
         let window = Rect::from_min_max(Pos2::ZERO, pos2(1280.0, 720.0));
         assert!(window.contains_rect(viewer.0.get_by_label(entry).rect()), "{entry}");
     }
@@ -157,15 +152,15 @@ fn save_a_picture_of_the_timeline() {
     let folder = Folder::new();
     let mut viewer = Viewer::of_size([1280.0, 720.0]);
     viewer.load(&[&folder.file("lab.jsonl", TWO_LEADERS)], None);
-    viewer.tab("Timeline");
     viewer.0.get_by_label("File").click();
     viewer.0.run_ok();
-    viewer.click("Save the diagram");
+    viewer.click("Save a picture…");
+    viewer.click("Timeline");
     viewer.0.get_by_label("Save").click();
     viewer.0.run_ok();
     viewer.settle();
     let picture = std::io::Cursor::new(fs::read(folder.path("lab.png")).expect("it was written"));
     let reader = png::Decoder::new(picture).read_info().expect("it is a PNG");
     let (width, height) = reader.info().size();
-    assert!((900..1000).contains(&width) && (550..660).contains(&height), "{width}x{height}");
+    assert!((900..1000).contains(&width) && (250..390).contains(&height), "{width}x{height}");
 }

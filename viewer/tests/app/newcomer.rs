@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use eframe::egui::accesskit::Role;
+use eframe::egui::{Event, Modifiers, PointerButton};
 use egui_kittest::kittest::Queryable;
 
 use super::common::{Folder, Viewer};
@@ -30,19 +30,9 @@ const RUN: &str = r#"{"peerscope":1,"unit":"ms"}
 {"ts":905,"peer":2,"task":"ticker","term":4,"kind":"log","msg":"steps down"}
 "#;
 
-/// Clicks the button whose label is `label`, apart from the name of its key.
-fn choose(viewer: &mut Viewer, label: &str) {
-    let is_wanted =
-        |own: &str| own.trim_end_matches(|it: char| it.is_ascii_digit()).trim_end() == label || own == label;
-    viewer.0.get_by(|node| node.role() == Role::Button && node.label().is_some_and(|own| is_wanted(&own))).click();
-    viewer.0.run_ok();
-    viewer.settle();
-}
-
-fn statistics() -> Viewer {
+fn on_tab(title: &str) -> Viewer {
     let mut viewer = Viewer::laptop(RUN);
-    choose(&mut viewer, "Panels");
-    choose(&mut viewer, "Statistics");
+    viewer.tab(title);
     viewer
 }
 
@@ -52,28 +42,34 @@ fn table(viewer: &Viewer, cells: usize) -> Vec<String> {
     rows.map(|row| Vec::from_iter(row.split(", ").take(cells)).join(", ")).collect()
 }
 
-/// Asserts that the timeline is zoomed to the time between these milliseconds, and has the first event selected.
-fn assert_shows(viewer: &Viewer, begin: i64, end: i64) {
+/// Double-clicks a row, and asserts that the timeline is zoomed to the time between these milliseconds.
+fn assert_zooms(viewer: &mut Viewer, row: &str, begin: i64, end: i64) {
+    let pos = viewer.0.get_by_label_contains(row).rect().center();
+    let click =
+        |pressed| Event::PointerButton { pos, button: PointerButton::Primary, pressed, modifiers: Modifiers::NONE };
+    viewer.0.hover_at(pos);
+    viewer.0.run_steps(4);
+    viewer.0.input_mut().events.extend([true, false, true, false].map(click));
+    viewer.settle();
     let state = &viewer.app().state;
     let trace = viewer.app().loaded.as_ref().expect("it is open").run.trace();
     let [begin, end] = [begin, end].map(|ms| ms * 1_000_000);
     assert_eq!(state.event.map(|event| trace.event(event).ts() as i64), Some(begin));
     assert!(state.view.contains(begin) && state.view.contains(end) && state.view.length() < 2 * (end - begin));
-    assert!(viewer.shows("Filter lanes"), "the timeline is in front");
 }
 
 #[test]
 fn what_did_peer_2_print_in_term_3() {
     let mut viewer = Viewer::laptop(RUN);
-    viewer.tab("Log");
     viewer.click("in any term");
     viewer.click("in term 3");
-    assert_eq!(viewer.rows(), ["peer 2: asks for votes", "peer 0: votes", "peer 2: has won"]);
+    assert_eq!(viewer.rows(), ["peer 2: t3 asks for votes", "peer 0: t3 votes", "peer 2: t3 has won"]);
+    viewer.click("Lines ▾");
     viewer.0.get_by_label("peer 2 (2)").click_secondary();
     viewer.0.run_ok();
     viewer.settle();
-    assert_eq!(viewer.rows(), ["peer 2: asks for votes", "peer 2: has won"]);
-    choose(&mut viewer, "clear");
+    assert_eq!(viewer.rows(), ["peer 2: t3 asks for votes", "peer 2: t3 has won"]);
+    viewer.button("clear");
     assert_eq!(viewer.rows().len(), 5);
 }
 
@@ -81,7 +77,6 @@ fn what_did_peer_2_print_in_term_3() {
 fn a_line_is_listed_under_the_term_that_it_states() {
     let own = r#""msg":"steps down","args":{"term":"Term { value: 3 }"}"#;
     let mut viewer = Viewer::laptop(&RUN.replace(r#""msg":"steps down""#, own));
-    viewer.tab("Log");
     viewer.click("in any term");
     viewer.click("in term 3");
     assert!(viewer.rows().iter().any(|row| row.contains("steps down")), "{:?}", viewer.rows());
@@ -90,15 +85,14 @@ fn a_line_is_listed_under_the_term_that_it_states() {
 #[test]
 fn a_term_without_printed_lines_lists_no_other_events() {
     let mut viewer = Viewer::laptop(&RUN.replace(r#""kind":"log","msg":"steps down""#, r#""kind":"task.end""#));
-    viewer.tab("Log");
     viewer.click("in any term");
     viewer.click("in term 4");
-    assert!(viewer.rows().is_empty() && viewer.shows("Your lines (0)"));
+    assert!(viewer.rows().is_empty());
 }
 
 #[test]
 fn which_call_was_slowest() {
-    let mut viewer = statistics();
+    let mut viewer = on_tab("Calls");
     let slow = "42 ms, Append, peer 2, peer 0";
     let quick = "3 ms, Vote, peer 2, peer 0";
     let open = "unknown, Append, peer 2, peer 1";
@@ -108,21 +102,31 @@ fn which_call_was_slowest() {
     assert_eq!(table(&viewer, 4), [quick, slow, open]);
     viewer.click("Sort by start");
     assert_eq!(table(&viewer, 4), [quick, open, slow]);
-    viewer.click(slow);
-    assert_shows(&viewer, 110, 152);
+    assert_zooms(&mut viewer, slow, 110, 152);
+}
+
+#[test]
+fn which_calls_were_dropped_and_why() {
+    let lost = r#"{"ts":910,"kind":"fault","what":"disconnect","peers":[0]}
+{"ts":911,"peer":2,"task":"ticker","term":4,"kind":"rpc.send","rpc":4,"method":"Vote","to":0}
+{"ts":931,"peer":2,"task":"ticker","term":4,"kind":"rpc.return","rpc":4,"outcome":"dropped"}
+"#;
+    let mut viewer = Viewer::laptop(&format!("{RUN}{lost}"));
+    viewer.tab("Calls");
+    viewer.click("Failed");
+    assert_eq!(table(&viewer, 4), ["20 ms, Vote, peer 2, peer 0"]);
+    assert!(viewer.shows("1 failed call") && viewer.painted("request lost; peer 0 was disconnected").is_some());
 }
 
 #[test]
 fn who_held_the_lock_longest() {
-    let mut viewer = statistics();
-    viewer.click("Lock holds");
+    let mut viewer = on_tab("Locks");
     let longest = "50 ms, state, peer 0, applier, released";
     assert_eq!(
         table(&viewer, 5),
         [longest, "≥ 5 ms, disk, peer 1, saver, unfinished", "1 ms, state, peer 0, server, released"]
     );
-    viewer.click(longest);
-    assert_shows(&viewer, 100, 150);
+    assert_zooms(&mut viewer, longest, 100, 150);
     let lanes = &viewer.app().loaded.as_ref().expect("it is open").scene.lanes;
     assert_eq!(viewer.app().state.lane.map(|lane| lanes[lane].label.as_str()), Some("state"));
 }
@@ -131,29 +135,21 @@ fn who_held_the_lock_longest() {
 fn a_narrow_table_still_names_the_holder() {
     let run = RUN.replace(r#""lock":"state""#, r#""src":"src/main.rs:5","lock":"Mutex<HashMap<String, Vec<u8>>>""#);
     let mut viewer = Viewer::laptop(&run);
-    choose(&mut viewer, "Panels");
-    choose(&mut viewer, "Statistics");
-    viewer.click("Lock holds");
-    let place = |viewer: &Viewer| viewer.0.get_by_label_contains("50 ms, Mutex<").rect();
-    let before = place(&viewer);
-    viewer.click("50 ms, Mutex<");
-    assert!(place(&viewer).width() < 0.6 * before.width(), "the source has opened beside it");
-    assert_eq!(place(&viewer).min, before.min, "the row stays under the pointer");
+    viewer.tab("Locks");
     assert!(viewer.shows("peer 0, applier, released"));
 }
 
 #[test]
 fn the_log_switches_between_one_column_and_a_column_per_peer() {
     let mut viewer = Viewer::laptop(RUN);
-    viewer.tab("Log");
     let is_aligned = |viewer: &Viewer| {
-        let [one, other] = ["votes", "has won"].map(|text| viewer.painted(text).expect(text).left());
+        let [one, other] = ["t3 votes", "t3 has won"].map(|text| viewer.painted(text).expect(text).left());
         (one - other).abs() < 3.0
     };
     assert!(!is_aligned(&viewer));
-    viewer.click("One column");
+    viewer.choose_lines("One column");
     assert!(is_aligned(&viewer) && viewer.rows().len() == 5);
-    viewer.click("Column per peer");
+    viewer.choose_lines("Column per peer");
     assert!(!is_aligned(&viewer));
 }
 
@@ -166,9 +162,8 @@ pub(crate) fn folder_of_logs() -> Folder {
     folder
 }
 
-pub(crate) fn assert_has_both_logs(viewer: &mut Viewer) {
+pub(crate) fn assert_has_both_logs(viewer: &Viewer) {
     assert_eq!(viewer.app().failure(), None);
-    viewer.tab("Log");
     assert!(viewer.shows("peer 0: starts") && viewer.shows("peer 1: joins") && viewer.rows().len() == 2);
 }
 
@@ -178,12 +173,12 @@ fn a_folder_of_logs_opens_from_the_start_screen_and_from_the_menu() {
     for clicks in [&["Open a folder of traces or logs…"][..], &["File", "Open a folder… Ctrl+Shift+O"]] {
         let mut viewer = Viewer::of_size([1280.0, 720.0]);
         viewer.settle();
-        clicks.iter().for_each(|label| choose(&mut viewer, label));
+        clicks.iter().for_each(|label| viewer.button(label));
         assert!(viewer.0.state_mut().takes_dialog());
         let context = viewer.0.ctx.clone();
         viewer.0.state_mut().chose(&context, Some(vec![folder.path("logs")]));
         viewer.settle();
-        assert_has_both_logs(&mut viewer);
+        assert_has_both_logs(&viewer);
     }
 }
 
@@ -193,7 +188,7 @@ fn a_reload_of_a_folder_finds_new_logs_and_names_the_skipped_files() {
     let mut viewer = Viewer::open(&[&folder.path("logs")], None);
     folder.file("logs/c.log", "time=2026-03-01T10:00:00.003Z level=INFO msg=leaves peer=2\n");
     folder.file("logs/README", "Three servers.");
-    choose(&mut viewer, "File");
+    viewer.button("File");
     viewer.click("Reload");
     assert_eq!(viewer.app().loaded.as_ref().map(|loaded| loaded.run.trace().peers().len()), Some(3));
     assert!(viewer.shows("read 3 logs of the folder, and skipped README"));

@@ -35,41 +35,32 @@ fn copied(viewer: &Viewer) -> Option<String> {
 #[test]
 fn statistics_link_to_the_events_that_they_count() {
     let mut viewer = open(TWO_LEADERS);
-    viewer.press(Key::Num5);
-    click(&mut viewer, "Histograms");
+    viewer.tab("Locks");
+    viewer.click("Contention");
     viewer.0.get_by_label("1 wait unfinished");
     viewer.0.get_by_label("1 hold; 1 more unfinished");
-    click(&mut viewer, "1 call of 20 µs to 50 µs");
-    assert_eq!(selected(&viewer).as_deref(), Some("rpc.send of 0"));
-    assert_eq!(viewer.app().state.found.len(), 1, "it is marked");
     click(&mut viewer, "state  908 µs in 1 wait (unfinished); the longest 908 µs, held by task 22 of peer 2");
     assert_eq!(selected(&viewer).as_deref(), Some("lock.wait of 2"));
     let (state, loaded) = (&viewer.app().state, viewer.app().loaded.as_ref().expect("it is open"));
     assert_eq!(state.lane.map(|lane| loaded.scene.lanes[lane].label.as_str()), Some("state"));
+    viewer.tab("Calls");
+    viewer.click("Histogram");
+    click(&mut viewer, "1 call of 20 µs to 50 µs");
+    assert_eq!(selected(&viewer).as_deref(), Some("rpc.send of 0"));
+    assert_eq!(viewer.app().state.found.len(), 1, "it is marked");
     // Filter by peer, and then by the visible range.
     click(&mut viewer, "of any peer ▾");
     click(&mut viewer, "of peer 2");
     assert!(viewer.0.query_by_label("1 call of 20 µs to 50 µs").is_none());
-    viewer.0.get_by_label("1 wait unfinished");
     click(&mut viewer, "of peer 2 ▾");
     click(&mut viewer, "of any peer");
     click(&mut viewer, "of the whole trace ▾");
     click(&mut viewer, "starting in the visible range");
+    viewer.press(Key::End);
     (0..4).for_each(|_| viewer.press(Key::W));
     assert!(viewer.0.query_by_label("1 call of 20 µs to 50 µs").is_none(), "it was earlier");
     viewer.press(Key::Num0);
     viewer.0.get_by_label("1 call of 20 µs to 50 µs");
-}
-
-#[test]
-fn the_key_of_the_log_switches_to_it_and_back() {
-    let mut viewer = open(TWO_LEADERS);
-    viewer.press(Key::Num6);
-    viewer.press(Key::Num0);
-    click(&mut viewer, "peer 1: role role=candidate");
-    assert_eq!(selected(&viewer).as_deref(), Some("role of 1"));
-    viewer.press(Key::Num6);
-    assert!(viewer.0.query_by_label("peer 1: role role=candidate").is_none());
 }
 
 #[test]
@@ -85,7 +76,7 @@ fn selection_is_copied_as_text() {
         finding.starts_with("error [stale-reply-acted-on/1] raft.rs:60\n") && finding.contains("fix: "),
         "{finding}"
     );
-    viewer.press(Key::Period);
+    viewer.press(Key::ArrowDown);
     let event = copy(&mut viewer);
     assert!(event.starts_with('#') && event.contains("\n  peer: 0\n"), "{event}");
 }
@@ -108,7 +99,7 @@ fn source_that_cannot_be_opened_is_copied_with_a_reason() {
         viewer.0.run_ok();
         (viewer.app().message().unwrap_or_default().to_owned(), copied)
     };
-    let (why, copied) = refused(Key::J, "vim");
+    let (why, copied) = refused(Key::Home, "vim");
     assert_eq!(copied, "src/lib.rs:1");
     assert_eq!(why, "`vim` needs a terminal, which the viewer cannot provide; copied src/lib.rs:1 to the clipboard");
     let (why, copied) = refused(Key::J, "code");

@@ -23,7 +23,7 @@ fn screenshot_is_saved_next_to_the_trace_or_at_the_typed_path() {
     let trace = folder.file("lab.jsonl", TWO_LEADERS);
     let mut viewer = Viewer::open(&[&trace], None);
     viewer.press_with(Modifiers::COMMAND, Key::S);
-    assert!(viewer.0.query_by_label("Save a picture: Story").is_some());
+    assert!(viewer.0.query_by_label("Save a picture").is_some());
     viewer.press(Key::Enter);
     viewer.settle();
     assert!(

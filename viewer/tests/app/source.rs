@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::time::{Duration, UNIX_EPOCH};
 
-use eframe::egui::{Key, Modifiers};
+use eframe::egui::Key;
 use egui_kittest::kittest::Queryable;
 use peerscope_replay::values::Replay;
 use peerscope_report::report::provenance::StepId;
@@ -24,30 +24,10 @@ fn shows(viewer: &Viewer, label: &str) -> bool {
 }
 
 fn select_hello(viewer: &mut Viewer) {
-    viewer.press(Key::Num0);
-    viewer.press(Key::J);
-    viewer.press(Key::J);
+    viewer.tab("Log");
+    viewer.click("peer 0: hello");
+    viewer.tab("Source");
     assert!(shows(viewer, "Source: tests/app/source.rs:2"));
-}
-
-#[test]
-fn the_pane_keeps_its_size_until_it_is_closed() {
-    let folder = Folder::new();
-    let mut viewer = Viewer::open(&[&folder.file("run.jsonl", TRACE)], None);
-    assert!(viewer.0.query_by_label_contains("Source: ").is_none(), "an empty pane takes no space");
-    select_hello(&mut viewer);
-    let strip = viewer.app().state.strip;
-    assert!(shows(&viewer, NEARBY_LINE) && !shows(&viewer, CHANGED));
-    viewer.press(Key::Num3);
-    assert!(shows(&viewer, NEARBY_LINE), "it shares its row with the events");
-    viewer.press(Key::Num3);
-    viewer.press(Key::J);
-    assert!(shows(&viewer, "Source: gone.rs:2"));
-    assert_eq!(viewer.app().state.strip, strip);
-    viewer.press(Key::Num8);
-    assert!(!shows(&viewer, "Source: gone.rs:2") && viewer.app().state.strip.1 > strip.1 + 250.0);
-    viewer.load(&[&folder.path("run.jsonl")], None);
-    assert!(viewer.0.query_by_label_contains("Source: ").is_none(), "it stays closed for the next run");
 }
 
 #[test]
@@ -77,10 +57,11 @@ fn a_run_leads_to_its_detailed_replay_where_keys_step() {
     viewer.0.get_by_label("Show values").click();
     viewer.0.run_ok();
     viewer.settle();
+    viewer.tab("Source");
     assert!(shows(&viewer, "Source: shop_test.go:10"));
     viewer.press(Key::F7);
     assert!(shows(&viewer, "Source: shop.go:35"));
-    viewer.press_with(Modifiers::ALT, Key::K);
+    viewer.press(Key::F7);
     assert!(shows(&viewer, "Source: shop.go:34"));
     viewer.press(Key::F8);
     assert!(shows(&viewer, "Source: shop.go:35"));
@@ -102,7 +83,7 @@ fn shows_line(viewer: &Viewer, src: &str) -> bool {
 }
 
 #[test]
-fn the_line_of_each_witness_is_visible_in_the_story_and_on_the_timeline() {
+fn the_line_of_each_event_is_visible() {
     // Neighboring events are in a long and in a short file.
     let places = ["src/ui/app.rs:300", "src/main.rs:5", "src/args.rs:250", "src/ui.rs:3", "src/ui/app.rs:20"];
     let (header, events) = TWO_LEADERS.split_once('\n').expect("a header");
@@ -112,7 +93,8 @@ fn the_line_of_each_witness_is_visible_in_the_story_and_on_the_timeline() {
         own.as_deref().unwrap_or(event).replacen('{', &format!(r#"{{"src":"{src}","#), 1) + "\n"
     });
     let mut viewer = Viewer::laptop(&format!("{header}\n{}", String::from_iter(located)));
-    for key in [Key::Period, Key::Period, Key::Period, Key::Y, Key::Comma, Key::Y, Key::Comma] {
+    viewer.tab("Source");
+    for key in [Key::J, Key::J, Key::J, Key::K, Key::K] {
         viewer.press(key);
         let loaded = viewer.app().loaded.as_ref().expect("it is open");
         let src = loaded.run.trace().event(viewer.app().state.event.expect("a witness")).src().expect("a place");
@@ -142,7 +124,9 @@ fn a_click_on_a_statement_selects_it_and_shows_its_line() {
     let places = ["src/ui/app.rs:300", "src/main.rs:5"];
     let (_folder, mut viewer) = replay_with_story(|_| places.map(|src| (src.to_owned(), 0)).into());
     for (row, src) in places.into_iter().enumerate() {
+        viewer.tab("Story");
         viewer.click(&format!(": code{row}()"));
+        viewer.tab("Source");
         assert!(shows_line(&viewer, src), "{src}");
         assert!(shows(&viewer, &format!("n = {row}")) && !viewer.shows("#20 · "), "the details are the statement's");
         assert_eq!(viewer.app().state.event, Some(EventId(19)), "the other panels are at its task's last event");
@@ -158,31 +142,10 @@ fn keys_step_on_from_a_statement_of_the_story() {
         vec![("shop.go:24".to_owned(), (0..10_000).find(is_wanted).expect("the second sale"))]
     });
     viewer.click(": code0()");
+    viewer.tab("Source");
     assert!(shows(&viewer, "Source: shop.go:24"));
     viewer.press(Key::F8);
     assert!(shows(&viewer, "Source: shop.go:28"));
-}
-
-#[test]
-fn a_click_on_a_line_stays_in_the_story_and_in_the_log() {
-    let (_folder, mut of_statement) = replay_with_story(|_| vec![("src/main.rs:5".to_owned(), 0)]);
-    of_statement.click(": code0()");
-    let mut of_event = Viewer::laptop(&TWO_LEADERS.replace("raft.rs:", "src/args.rs:"));
-    of_event.press(Key::Period);
-    let mut in_log = Viewer::laptop(TRACE);
-    in_log.tab("Log");
-    in_log.click("peer 0: hello");
-    for (mut viewer, row) in [(of_statement, ": code0()"), (of_event, "step 1: "), (in_log, "peer 0: hello")] {
-        let title = viewer.0.get_by_label_contains("Source: ").value().expect("a title");
-        let (file, line) = title.rsplit_once(':').expect("a line");
-        let above = line.parse::<usize>().expect("a number") - 1;
-        viewer.0.get_by_label(&format!("line {above}")).click();
-        viewer.0.run_ok();
-        viewer.settle();
-        assert!(shows(&viewer, &format!("{file}:{above}")), "{row}");
-        assert_eq!(viewer.shows("Close list"), row == ": code0()", "only the replay has executions");
-        assert!(viewer.shows(row) && !viewer.shows("Filter lanes"), "{row}");
-    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use eframe::egui::{Key, Pos2, Rect, Shape};
+use eframe::egui::{Pos2, Rect, Shape};
 use egui_kittest::kittest::{NodeT, Queryable};
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
@@ -31,16 +31,18 @@ fn texts(viewer: &Viewer, area: Rect, name: &str) -> Vec<(Rect, String)> {
 }
 
 #[test]
-fn each_sample_opens_with_all_steps_visible_and_no_overlapping_labels() {
+fn the_enlarged_story_of_each_sample_has_all_steps_and_no_overlapping_labels() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/tests/reports");
     let files = folder.read_dir().unwrap().map(|entry| entry.unwrap().path());
     let traces = Vec::from_iter(files.filter(|path| path.extension().is_some_and(|it| it == "jsonl")));
     assert!(traces.len() > 25);
     for size in [[1440.0, 900.0], [1280.0, 720.0]] {
         let mut viewer = Viewer::of_size(size);
+        viewer.0.state_mut().state.is_enlarged = true;
         for trace in &traces {
             let name = format!("{} at {size:?}", trace.display());
             viewer.load(&[trace], None);
+            viewer.tab("Story");
             let steps = steps(&viewer);
             let area = steps.iter().map(|step| step.0).reduce(Rect::union).expect(&name);
             assert!(Rect::from_min_size(Pos2::ZERO, size.into()).contains_rect(area), "{name}");
@@ -59,17 +61,17 @@ fn each_sample_opens_with_all_steps_visible_and_no_overlapping_labels() {
 }
 
 #[test]
-fn one_key_shows_the_selected_step_on_the_timeline() {
+fn the_selected_step_is_in_view_on_the_timeline() {
     let folder = Folder::new();
     let mut viewer = Viewer::open(&[&folder.file("lab.jsonl", TWO_LEADERS)], None);
     let before = steps(&viewer);
     viewer.0.get_by_label(&before[0].1).click();
     viewer.0.run_ok();
     let selected = viewer.app().state.event.expect("the click selects");
-    viewer.press(Key::Y);
     let time = viewer.app().loaded.as_ref().unwrap().run.trace().event(selected).ts() as i64;
-    assert!(steps(&viewer).is_empty() && viewer.app().state.view.contains(time));
-    viewer.press(Key::Y);
+    assert!(viewer.app().state.view.contains(time));
+    viewer.tab("Log");
+    viewer.tab("Story");
     assert_eq!((steps(&viewer).len(), viewer.app().state.event), (before.len(), Some(selected)));
 }
 
@@ -91,8 +93,9 @@ fn a_search_opens_on_its_worst_cause_and_a_click_opens_another() {
     let mut viewer = Viewer::open(&[&folder.path("")], None);
     let shows_mail = |viewer: &Viewer| steps(viewer).iter().any(|step| step.1.contains("no mail"));
     assert!(!steps(&viewer).is_empty() && !shows_mail(&viewer));
+    viewer.click("Cause 1 of 2");
     viewer.0.get_by_label_contains("2. the other").click();
     viewer.0.step();
     viewer.settle();
-    assert!(shows_mail(&viewer) && viewer.0.query_by_label_contains("1. the worst").is_some());
+    assert!(shows_mail(&viewer) && viewer.shows("Cause 2 of 2"));
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use eframe::egui::{Key, Modifiers};
+use eframe::egui::Key;
 use egui_kittest::kittest::Queryable;
 use peerscope_trace::model::EventId;
 
@@ -41,6 +41,7 @@ fn both_runs_open_where_they_part_and_a_click_selects() {
     assert!(state.view.contains(100_000) && !state.view.contains(50_000), "{:?}", state.view);
     let [failing, passing] = ["Failing #100: ", "Passing #100: "].map(|it| viewer.0.get_by_label_contains(it).rect());
     assert!((failing.top() - passing.top()).abs() < 1.0 && failing.left() < passing.left());
+    assert!(passing.left() > 650.0, "each run has half of the window");
     assert!(shows(&viewer, "The runs part after 100 common events.") && !shows(&viewer, "Failing #96"));
     viewer.click("Failing #99: ");
     assert_eq!(viewer.app().state.event, Some(EventId(99)));
@@ -74,23 +75,13 @@ fn times_that_are_a_microsecond_apart_differ() {
 }
 
 #[test]
-fn the_timeline_keeps_its_height_on_a_laptop() {
-    let folder = flaky();
-    let mut viewer = Viewer::of_size([1280.0, 720.0]);
-    viewer.load(&[&folder.path("")], None);
-    viewer.tab("Timeline");
-    assert!(viewer.app().state.strip.1 > 480.0, "{:?}", viewer.app().state.strip);
-}
-
-#[test]
 fn a_damaged_twin_or_cause_is_a_note() {
     let folder = flaky();
     for (file, has_cause) in [("passing/run.jsonl", true), ("cause.json", false)] {
         folder.file(file, "");
-        let mut viewer = Viewer::open(&[&folder.path("")], None);
+        let viewer = Viewer::open(&[&folder.path("")], None);
         let (message, name) = (viewer.app().message(), file.split('/').next().expect("a name"));
         assert!(message.is_some_and(|it| it.contains(name)) && viewer.app().failure().is_none(), "{message:?}");
-        viewer.press_with(Modifiers::SHIFT, Key::Y);
         assert_eq!((shows(&viewer, HEADLINE), shows(&viewer, "Failing #")), (has_cause, false));
     }
 }

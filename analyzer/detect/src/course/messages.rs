@@ -1,45 +1,13 @@
 //! Classifies a test failure by its message, for example as "no leader", "wrong value" or "hang". The class tells root
 //! cause analysis where to look.
 //!
-//! The phrases come from the test harnesses of MIT's 6.824 / 6.5840 labs and from our scenarios, plus some that are
-//! common in other tests.
+//! The phrases come from the test harnesses of MIT's 6.824 / 6.5840 labs, plus some that are common in other tests.
 
-/// What a test observed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Symptom {
-    /// A panic, or an exit in a peer.
-    Crash,
-    /// A data race.
-    Race,
-    /// A client got a value or an error that it should not have.
-    WrongValue,
-    /// Peers disagree on an entry, or committed one that they should not have.
-    Divergence,
-    /// Entries are applied out of order.
-    ApplyOrder,
-    /// No leader is elected.
-    NoLeader,
-    /// A peer leads or keeps a term that it should not.
-    WrongLeader,
-    /// An entry is not committed in time.
-    NoAgreement,
-    /// The test does not finish.
-    Hang,
-    /// A client or a controller keeps sending to a group of the sharded lab that no longer exists.
-    RemovedGroup,
-    /// A log or a snapshot is too large.
-    Size,
-    /// The peers send too many RPCs or bytes.
-    RpcCount,
-    /// None of the above.
-    Other,
-}
+use crate::kinds::Symptom;
+use crate::recorded;
 
 /// The first row with a phrase in the message decides.
 const PHRASES: &[(Symptom, &[&str])] = &[
-    (Symptom::RemovedGroup, &["which has left and shut down"]),
-    (Symptom::ApplyOrder, &["applies index", "delivers a snapshot", "delivers the snapshot"]),
-    (Symptom::Divergence, &["was applied before", "which was never passed", "which was never submitted"]),
     (Symptom::Race, &["race detected", "data race", "concurrent map"]),
     (
         Symptom::ApplyOrder,
@@ -112,9 +80,12 @@ const PHRASES: &[(Symptom, &[&str])] = &[
     ),
 ];
 
-/// Returns the symptom that a tester's message describes.
-pub fn classify(message: &str) -> Symptom {
+/// Returns the symptom of a failure. The message decides only if none of our runtimes has recorded a `cause`.
+pub fn classify(cause: Option<&str>, message: &str) -> Symptom {
     let message = message.to_lowercase();
+    if let Some(symptom) = recorded::symptom(cause, &message) {
+        return symptom;
+    }
     let row = PHRASES.iter().find(|(_, phrases)| phrases.iter().any(|phrase| message.contains(phrase)));
     row.map_or(Symptom::Other, |(symptom, _)| *symptom)
 }
@@ -150,8 +121,17 @@ mod tests {
             ("test took longer than 120 seconds", Symptom::Hang),
             ("an audit has missed a coin", Symptom::Other),
         ] {
-            assert_eq!(classify(message), symptom, "{message}");
+            assert_eq!(classify(None, message), symptom, "{message}");
         }
+    }
+
+    #[test]
+    fn a_recorded_cause_decides_and_only_an_old_failure_is_known_by_its_words() {
+        let old = "stopped as a livelock: Get is still sent to group 2, which has left and shut down";
+        assert_eq!(classify(None, old), Symptom::RemovedGroup);
+        assert_eq!(classify(Some("removed-group"), "any words"), Symptom::RemovedGroup);
+        assert_eq!(classify(Some("no-leader"), old), Symptom::NoLeader);
+        assert_eq!(classify(Some("unread-write"), "a timeout"), Symptom::Other);
     }
 
     #[test]

@@ -3,6 +3,8 @@
 //! A correct solution can fail these if its tasks or messages are delayed, so such a failure under injected delays does
 //! not prove a bug.
 
+use crate::recorded;
+
 /// Parts of the messages, in lower case. They hold for every edition that has the test.
 const ASSERTIONS: &[&str] = &[
     // All labs: the limits of a test, and of `go test`.
@@ -50,8 +52,12 @@ const ASSERTIONS: &[&str] = &[
     "ran incorrect number of times",
 ];
 
-/// Whether `message`, from a lab's tester, is that of an assertion that assumes timing.
-pub fn assumes_timing(message: &str) -> bool {
+/// Whether the failure of a lab's test is that of an assertion that assumes timing. The message decides only if none of
+/// our runtimes has recorded a `cause`.
+pub fn assumes_timing(cause: Option<&str>, message: &str) -> bool {
+    if let Some(cause) = cause {
+        return recorded::assumes_timing(cause);
+    }
     let message = message.to_lowercase();
     // "apply out of order, expected index 2, got 3" contains the message of another assertion.
     !message.contains("out of order") && ASSERTIONS.iter().any(|part| message.contains(part))
@@ -68,6 +74,12 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_recorded_cause_decides_whatever_the_message_says() {
+        assert!(assumes_timing(Some("livelock"), "any words"));
+        assert!(!assumes_timing(Some("wrong-command"), "failed to reach agreement"));
+    }
+
+    #[test]
     fn only_listed_assertions_assume_timing() {
         for message in [
             "config.go:594: one(104) failed to reach agreement",
@@ -75,7 +87,7 @@ mod tests {
             "too many RPCs (71) for 1 second of idleness",
             "Two few gets finished 3; expected more than 100",
         ] {
-            assert!(assumes_timing(message), "{message}");
+            assert!(assumes_timing(None, message), "{message}");
         }
         for message in [
             "apply error: server 1 apply out of order, expected index 2, got 1",
@@ -86,7 +98,7 @@ mod tests {
             "expected less than 10 completions with shard 2 down",
             "a message of a future edition",
         ] {
-            assert!(!assumes_timing(message), "{message}");
+            assert!(!assumes_timing(None, message), "{message}");
         }
     }
 }

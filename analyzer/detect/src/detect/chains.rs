@@ -12,8 +12,8 @@ pub(crate) use crate::facts::doubts::may_be_released_by_others;
 use crate::finding::{Class, Finding, Object};
 
 use crate::facts::{
-    Blocker, Cancelled, Cycle, Doubt, Facts, Misdirected, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn, doubts,
-    queued_in,
+    Blocker, Cancelled, Causes, Cycle, Doubt, Facts, Misdirected, Outlook, Root, Step, Stuck, Wait, WaitGraph, WaitOn,
+    doubts, queued_in,
 };
 
 /// The hold by which the task of `wait` blocks itself at the end of the trace.
@@ -109,7 +109,7 @@ pub fn chain(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> String {
         Root::Cycle(place) if next(last).is_some_and(|next| graph.is_task_in_cycle(next)) => {
             text.push_str(&cycle_text(facts, graph, &graph.cycles()[place], last, task));
         }
-        _ => text.push_str(root(facts, last)),
+        _ => text.push_str(&root(facts, graph, last)),
     }
     text
 }
@@ -199,7 +199,16 @@ pub(crate) fn misdirection(facts: &Facts<'_>, signal: &Misdirected) -> String {
 
 /// By task: the cause of its hang, where its wait chain does not show it.
 pub fn hidden_causes(facts: &Facts<'_>, graph: &WaitGraph) -> BTreeMap<TaskId, String> {
-    let (causes, words) = (graph.causes(), Words(facts.trace()));
+    causes_in_words(facts, graph.causes())
+}
+
+/// The same for overdue waits, whose causes are not proved.
+pub(crate) fn likely_causes(facts: &Facts<'_>, graph: &WaitGraph) -> BTreeMap<TaskId, String> {
+    causes_in_words(facts, graph.likely_causes())
+}
+
+fn causes_in_words(facts: &Facts<'_>, causes: &Causes) -> BTreeMap<TaskId, String> {
+    let words = Words(facts.trace());
     let unpolled = causes.unpolled.iter().map(|unpolled| {
         (unpolled.victim.task, format!("blocked by a future that {} no longer polls", words.waiter(&unpolled.future)))
     });
@@ -212,15 +221,15 @@ pub fn hidden_causes(facts: &Facts<'_>, graph: &WaitGraph) -> BTreeMap<TaskId, S
 }
 
 /// Describes how a wait chain ends, given its last wait.
-fn root(facts: &Facts<'_>, last: &Stuck) -> &'static str {
-    match last.root {
+fn root(facts: &Facts<'_>, graph: &WaitGraph, last: &Stuck) -> String {
+    let end = match last.root {
         Root::Cycle(_) => ", which is blocked by a cycle",
         Root::HolderEnded { .. } => ", which has ended without releasing it",
         Root::Forsaken(_) => ", but has no waker",
         Root::Standstill if shows_all(facts, last) => ", and no task can end the wait",
         Root::Standstill => ", and no recorded task can end the wait",
         Root::Running(task) if task == last.wait.task => "",
-        Root::Running(_) => ", which is not blocked",
+        Root::Running(task) => &format!(", which {}", without_wait(facts, graph, task)),
         Root::Sleeping(task) if task == last.wait.task => match last.wait.on {
             WaitOn::Sleep { .. } | WaitOn::Timer(_) => "",
             _ => ", with a timeout",
@@ -228,6 +237,15 @@ fn root(facts: &Facts<'_>, last: &Stuck) -> &'static str {
         Root::Sleeping(_) => ", which sleeps",
         Root::NotHandled(_) => ", but the request was not received",
         Root::Unknown => "",
+    };
+    end.to_owned()
+}
+
+/// Describes a task that is in no recorded wait. Only its stack can show whether it is blocked.
+pub fn without_wait(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId) -> String {
+    match graph.stack_of(facts, task) {
+        Some(stack) => stack.state_at_line(),
+        None => "is running, or blocked in untracked code".into(),
     }
 }
 
@@ -248,6 +266,13 @@ pub(crate) fn add_wait_witnesses(facts: &Facts<'_>, wait: &Wait, blocker: Option
         Some(Blocker::Child(_)) | None => {}
     }
     finding.witness(wait.begin, words.waiting(facts, wait));
+}
+
+/// Adds the send that has filled the channel on which `wait` wants to send, if it has a buffer.
+pub(crate) fn add_filling_send(facts: &Facts<'_>, graph: &WaitGraph, wait: &Wait, finding: &mut Finding) {
+    if let Some(sent) = graph.filled_by(wait) {
+        finding.witness(sent, format!("{} fills the channel's buffer", Words(facts.trace()).author(sent)));
+    }
 }
 
 /// Sorts the witnesses of a finding, and fills in its peers and term.

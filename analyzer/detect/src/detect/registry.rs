@@ -73,6 +73,7 @@ registry! {
     NOT_LINEARIZABLE = distributed::not_linearizable,
     NOTIFY_ONE_STRANDS_WAITERS = signaling::notify_one_strands_waiters,
     NOTIFY_WITHOUT_LOCK = signaling::notify_without_lock,
+    OVERDUE_WAIT = tasks::overdue_wait,
     PERSISTED_STATE_LOST = raft::state::persisted_state_lost,
     POLLING_SLEEP = signaling::polling_sleep,
     POOL_EXHAUSTED = tasks::pool_exhausted,

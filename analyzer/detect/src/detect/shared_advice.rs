@@ -3,6 +3,7 @@
 use peerscope_trace::model::{EventId, LockId};
 
 use crate::describe::Words;
+use crate::facts::sync::waits::is_nil_channel;
 use crate::facts::{Facts, Wait, WaitOn};
 
 /// Whether a Go program recorded the event.
@@ -24,9 +25,7 @@ pub(crate) fn unlock_for_call(facts: &Facts<'_>, lock: LockId, send: EventId) ->
 /// The advice for a wait on a nil channel. It is empty for any other wait.
 pub(crate) fn for_nil_channel(facts: &Facts<'_>, wait: &Wait) -> &'static str {
     let WaitOn::Channel { channel, sends } = wait.on else { return "" };
-    // The Go runtime records all nil channels under this name.
-    let is_nil = is_go(facts, wait.begin) && facts.trace().tables().channels.name(channel) == "nil";
-    match (is_nil, sends) {
+    match (is_nil_channel(facts.trace().event(wait.begin), channel), sends) {
         (false, _) => "",
         (true, true) => "the channel is nil: make it before the send",
         // An empty `select` is recorded as such a receive.

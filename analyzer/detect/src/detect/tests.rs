@@ -16,6 +16,7 @@ mod locks;
 mod losses;
 mod nonsense;
 mod nothing_to_check;
+mod pairs;
 mod raft;
 mod raft_variants;
 mod reading;

@@ -5,7 +5,7 @@
 //! events before the failure.
 
 use peerscope_format::vocabulary::Kind;
-use peerscope_trace::model::{EventId, PeerId, TestId};
+use peerscope_trace::model::{Event, EventId, PeerId, TestId};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::extent::Extents;
@@ -16,7 +16,7 @@ use super::{Family, Raised, TASK_PANICKED, proof, steps};
 use crate::course::{self, Symptom};
 use crate::facts::trace::panics;
 use crate::facts::{Facts, PeerStates, STATE_KINDS};
-use crate::finding::{ANSWER_BEFORE_PERSIST, Class, Object, Severity, TEST_FAILED};
+use crate::finding::{ANSWER_BEFORE_PERSIST, OVERDUE_WAIT, Severity, TEST_FAILED};
 
 /// How many failures of one run get the full analysis, which takes time linear in the trace for each.
 ///
@@ -81,14 +81,15 @@ pub(super) fn failed_tests(
             super::nodes::show_failed_check(facts, event, message, &mut raised[place].finding);
             continue;
         }
+        let symptom = if crash.is_some() { course::classify(None, message) } else { recorded.symptom() };
         let mut failure =
-            Failure::new(facts, event, message, peers.get(&key(test)).map_or(&[], Vec::as_slice), &states);
+            Failure::new(facts, event, message, symptom, peers.get(&key(test)).map_or(&[], Vec::as_slice), &states);
         // In Rust an assertion is a panic too, and in Go the tester reports some checks with log.Fatal.
         let is_go_panic = trace.source(event.source()).is_go()
             && event.kind() == Some(Kind::Log)
             && event.topic() == Some("panic")
             && event.field::<u64>("status").is_none();
-        if is_go_panic || crash.is_some() && (failure.is_lab || course::classify(message) == Symptom::Other) {
+        if is_go_panic || crash.is_some() && (failure.is_lab || symptom == Symptom::Other) {
             failure.symptom = Symptom::Crash;
         }
         if number < MAX_FOLLOWED {
@@ -98,7 +99,7 @@ pub(super) fn failed_tests(
         if let Some(crash) = crash.filter(|crash| !causes[place].contains(crash)) {
             // A panic ends a Go process. In Rust it ends one thread, which the test may never hear from.
             let is_verdict = trace.event(recorded.event).kind() == Some(Kind::TestEnd) && message == recorded.message;
-            let is_fatal = trace.source(event.source()).is_go() || silences_peer(event, recorded.message);
+            let is_fatal = trace.source(event.source()).is_go() || silences_peer(event, recorded.symptom());
             match is_fatal || is_verdict || facts.precedes(event.id(), recorded.event) {
                 true => causes[place].push(crash),
                 false => guesses.push((place, crash)),
@@ -106,6 +107,20 @@ pub(super) fn failed_tests(
         }
         let unproved = link(&failure, extents, raised, causes, family, suspects, target);
         guesses.extend(unproved.into_iter().map(|guess| (target, guess)));
+        let has_error = ancestors(causes, causes[target].clone())
+            .iter()
+            .any(|it| raised[*it].finding.severity() == Severity::Error);
+        if !has_error && (crash.is_none() || facts.slow_waits().given_up_before(facts, event).is_some()) {
+            let all = raised.iter().enumerate().take_while(|(_, it)| it.detector == OVERDUE_WAIT);
+            let is_of_test =
+                |wait: Event<'_>| recorded.is_stop() || wait.test().is_none() || key(wait.test()) == key(test);
+            let fits = |wait: Event<'_>| wait.id() <= event.id() && is_of_test(wait);
+            let mut overdue = all.filter(|(_, it)| fits(trace.event(it.finding.key_event)));
+            // The chain says more than a warning about one of its locks, so it comes first.
+            if let Some((chain, _)) = overdue.next().filter(|(chain, _)| !causes[target].contains(chain)) {
+                causes[target].insert(0, chain);
+            }
+        }
         if failure.symptom == Symptom::Crash && number < MAX_FOLLOWED {
             steps::show_crash(&failure, &mut raised[target].finding);
         } else if causes[place].is_empty() && number < MAX_FOLLOWED {
@@ -116,9 +131,9 @@ pub(super) fn failed_tests(
 }
 
 /// Whether a lab's test has lacked progress after a peer fell silent with this `panic`.
-fn silences_peer(panic: peerscope_trace::model::Event<'_>, message: &str) -> bool {
+fn silences_peer(panic: Event<'_>, symptom: Symptom) -> bool {
     let trace = panic.trace();
-    let lacks_progress = matches!(course::classify(message), Symptom::NoLeader | Symptom::NoAgreement | Symptom::Hang);
+    let lacks_progress = matches!(symptom, Symptom::NoLeader | Symptom::NoAgreement | Symptom::Hang);
     let mut changes = trace.events_of(&[Kind::TermChange, Kind::LogAppend, Kind::Commit]);
     trace.source(panic.source()).is_lab()
         && panic.peer().is_some()
@@ -131,7 +146,7 @@ fn silences_peer(panic: peerscope_trace::model::Event<'_>, message: &str) -> boo
 fn link(
     failure: &Failure<'_, '_>,
     extents: &Extents<'_, '_>,
-    raised: &mut [Raised],
+    raised: &[Raised],
     causes: &mut [Vec<usize>],
     family: Family,
     suspects: &[usize],
@@ -139,7 +154,7 @@ fn link(
 ) -> Vec<usize> {
     let trace = failure.facts.trace();
     let (mut fits, mut proved) = (Vec::new(), FxHashSet::default());
-    for &place in suspects.iter().filter(|place| **place != target) {
+    for &place in suspects.iter().filter(|place| **place != target && raised[**place].detector != OVERDUE_WAIT) {
         let Raised { detector, finding } = &raised[place];
         // Peers keep running while the test unwinds, so the last witness may come after the failure.
         if finding.witnesses.first().map_or(finding.key_event, |first| first.event) > failure.event.id() {
@@ -176,13 +191,6 @@ fn link(
         && !(0..raised.len()).any(|it| it != target && is_error(it) && causes[it].iter().any(|it| chosen.contains(it)));
     if !is_proved && !is_hedged {
         return chosen;
-    }
-    for &place in chosen.iter().filter(|_| is_proved) {
-        // The failure confirms a suspected hang.
-        let finding = &mut raised[place].finding;
-        if finding.class == Class::Suspected && finding.affects.iter().any(|object| matches!(object, Object::Task(_))) {
-            finding.class = Class::Happened;
-        }
     }
     causes[target].extend(chosen);
     Vec::new()

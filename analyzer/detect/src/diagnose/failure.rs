@@ -10,7 +10,9 @@ use peerscope_trace::model::{Event, EventId, PeerId, TaskId};
 use super::hang::{LONG_NS, Obstructions, elapsed};
 use super::stall::{self, Stall};
 use crate::course::{self, Symptom};
+use crate::facts::trace::failures::checked_index;
 use crate::facts::{Facts, PeerStates};
+use crate::recorded;
 
 /// How long a test is assumed to have waited before it reported a lack of progress, in ns.
 ///
@@ -38,14 +40,15 @@ impl<'f, 't> Failure<'f, 't> {
         facts: &'f Facts<'t>,
         event: Event<'t>,
         message: &'t str,
+        observed: Symptom,
         peers: &'f [PeerId],
         states: &'f PeerStates<'t>,
     ) -> Self {
         let is_lab = facts.trace().source(event.source()).is_rewritten() && !peers.is_empty();
         let has_service = || facts.coverage().writes(Kind::OpCall) || !facts.service().replicas.applied.is_empty();
-        let symptom = match course::classify(message) {
+        let symptom = match observed {
             Symptom::Race => Symptom::Race,
-            _ if peers.is_empty() && course::classify(message) != Symptom::Hang => Symptom::Other,
+            _ if peers.is_empty() && observed != Symptom::Hang => Symptom::Other,
             // In a lab with a service, a message that is not recognized comes from a check of the service's results.
             Symptom::Other if is_lab && !message.is_empty() && has_service() => Symptom::WrongValue,
             symptom => symptom,
@@ -126,15 +129,24 @@ impl<'f, 't> Failure<'f, 't> {
         elapsed(event, self.event) <= PERIOD_NS
     }
 
-    /// The log index that the message names.
+    /// The log index that the failed check was about.
     pub(super) fn index(&self) -> Option<u64> {
-        course::number_after(self.message, &["index"])
+        checked_index(self.event, self.message)
+    }
+
+    /// Whether the failed check was about the log index `number`. A tester's message can name several.
+    pub(super) fn names_index(&self, number: u64) -> bool {
+        match recorded::subject(self.event) {
+            Some(subject) => subject.index == Some(number),
+            None => course::numbers_after(self.message, &["index", "got", "order"]).any(|it| it == number),
+        }
     }
 
     /// The peer that panicked, or that the message names.
     pub(super) fn peer(&self) -> Option<PeerId> {
         let named = || {
-            let number = course::number_after(self.message, &["server", "peer"])?.to_string();
+            let in_message = || course::number_after(self.message, &["server", "peer"]);
+            let number = recorded::subject(self.event).map_or_else(in_message, |it| it.peer)?.to_string();
             self.peers.iter().copied().find(|peer| self.facts.trace().peers().id(*peer).to_string() == number)
         };
         self.event.peer().filter(|_| self.event.kind() == Some(Kind::Log)).or_else(named)

@@ -11,7 +11,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::Raised;
 use crate::describe::Words;
 use crate::facts::{Facts, Outlook, Root, Stuck, Wait, WaitGraph, WaitOn};
-use crate::finding::{Class, Object, Witness};
+use crate::finding::{Class, OVERDUE_WAIT, Object, Witness};
 
 /// One second, in ns: a wait or a stall of this length is no longer ordinary contention. The other time thresholds of
 /// diagnosis are multiples or fractions of it.
@@ -120,6 +120,17 @@ pub(super) fn longest_waits(facts: &Facts<'_>, failure: Event<'_>) -> Vec<Witnes
         )
     };
     waits.map(witness).collect()
+}
+
+/// Drops the unconfirmed hangs whose waits an overdue chain shows, which says more about them.
+pub(super) fn drop_doubts_about_overdue_waits(raised: &mut Vec<Raised>) {
+    let overdue = raised.iter().filter(|it| it.detector == OVERDUE_WAIT);
+    let shown = FxHashSet::from_iter(overdue.flat_map(|it| &it.finding.witnesses).map(|witness| witness.event));
+    raised.retain(|Raised { finding, .. }| {
+        let is_hang = finding.affects.iter().any(|object| matches!(object, Object::Task(_)));
+        let is_shown = finding.witnesses.iter().any(|witness| shown.contains(&witness.event));
+        !(finding.class == Class::Suspected && is_hang && is_shown)
+    });
 }
 
 /// What the trace shows about the channel, condition or group on which a hung test waits.

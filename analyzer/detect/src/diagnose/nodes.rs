@@ -53,7 +53,7 @@ pub(super) fn complete(facts: &Facts<'_>, raised: &mut Vec<Raised>) {
 }
 
 /// Adds the events that bear on a failed check of the driver.
-pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: &str, finding: &mut Finding) {
+pub(super) fn show_failed_check<'t>(facts: &Facts<'t>, failure: Event<'t>, message: &'t str, finding: &mut Finding) {
     let trace = facts.trace();
     let Some(start) = nodes::starts(trace).find(|start| start.test() == failure.test()) else { return };
     if !trace.has_terms() {
@@ -66,7 +66,7 @@ pub(super) fn show_failed_check(facts: &Facts<'_>, failure: Event<'_>, message: 
         finding.fix = "check the functions that start a node, write and read, and the nodes' output; if an election \
             takes seconds, raise the scenario's timeout"
             .into();
-    } else if let Some((value, reader)) = recorded::unread_write(message) {
+    } else if let Some((value, reader)) = recorded::unread_write(failure, message) {
         finding.fix = Fix::cause_unknown("");
         show_unread_write(facts, failure, (value, reader), finding);
     } else {

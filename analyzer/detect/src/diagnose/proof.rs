@@ -56,8 +56,7 @@ pub(super) fn holds(failure: &Failure<'_, '_>, suspect: &Suspect<'_>) -> bool {
         return true;
     }
     let objects = || finding.affects.iter().copied().chain(finding.affected_by.iter().map(|(object, _)| *object));
-    let is_named =
-        |number: u64| course::numbers_after(failure.message, &["index", "got", "order"]).any(|it| it == number);
+    let is_named = |number: u64| failure.names_index(number);
     match failure.symptom {
         Symptom::NoAgreement | Symptom::Hang if concerns_stalled_entry(failure, suspect) => true,
         Symptom::NoAgreement if is_wrong_write(event) => stalls_replication(failure, suspect),

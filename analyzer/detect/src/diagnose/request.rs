@@ -89,9 +89,10 @@ pub fn at(facts: &Facts<'_>, event: EventId) -> Option<FailedRequest> {
     let test = trace.event(event).test();
     let is_own = |peer: &PeerId| trace.tests().len() < 2 || trace.peers().scope(*peer).test == test;
     let peers = Vec::from_iter(trace.peers().ids().filter(is_own));
-    let message = facts.failures().iter().find(|failure| failure.event == event).map(|failure| failure.message);
-    let mut failure = Failure::new(facts, trace.event(event), message.unwrap_or_default(), &peers, &states);
-    if message.is_none() && event.0 as usize + 1 == trace.len() {
+    let recorded = facts.failures().iter().find(|failure| failure.event == event);
+    let (message, symptom) = recorded.map_or(("", Symptom::Other), |it| (it.message, it.symptom()));
+    let mut failure = Failure::new(facts, trace.event(event), message, symptom, &peers, &states);
+    if recorded.is_none() && event.0 as usize + 1 == trace.len() {
         failure.symptom = Symptom::Hang;
     }
     failure.follow_waits(None);

@@ -1,6 +1,7 @@
 //! Adds context to the report of a test failure, so that the user knows where to start debugging.
 //!
-//! If no detected bug explains the failure, this lists the last relevant events, such as the votes of a disputed term.
+//! If no detected bug explains the failure, this lists the last relevant events, such as the votes of a disputed term,
+//! and counts what the Raft cluster did.
 //! For a panic, it adds the callers, the message that was being handled and the bounds of the peer's Raft log.
 //!
 //! The number of events in each list is a judgement. It aims to show one complete instance of the failed step. Fewer
@@ -19,7 +20,7 @@ use crate::course::{self, Symptom};
 use crate::describe::Words;
 use crate::describe::constants::message_fields;
 use crate::describe::verbs::verb;
-use crate::facts::Facts;
+use crate::facts::{Facts, counts_before};
 use crate::finding::{Finding, Witness};
 use crate::kinds::Fix;
 
@@ -90,6 +91,7 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     {
         return show_request(failure, request, finding);
     }
+    show_counts(failure, finding);
     // The test waits for a blocked task, so the steps of Raft do not matter.
     let is_blocked = !waits.roots.is_empty() && !awaits_client(failure);
     let mut fact = finding.fix.to_string();
@@ -132,6 +134,31 @@ pub(super) fn show_path(failure: &Failure<'_, '_>, extents: &Extents<'_, '_>, fi
     add(finding, longest);
     add_waits(failure, finding);
     finding.fix = Fix::cause_unknown(&fact);
+}
+
+/// Replaces the witnesses of the peers' states by the counts of their cluster. Of several clusters, it takes the stalled
+/// one.
+fn show_counts(failure: &Failure<'_, '_>, finding: &mut Finding) {
+    let (facts, now) = (failure.facts, failure.event.id());
+    // After a panic in another task, the witnesses have the states of a later moment.
+    if facts.failures().iter().all(|recorded| recorded.event != now) {
+        return;
+    }
+    let scope = |peer: &PeerId| facts.trace().peers().scope(*peer);
+    let mut with_roles = failure.peers.iter().filter(|peer| failure.states.get(**peer).role.is_some());
+    let of_only_cluster = with_roles.next().filter(|first| with_roles.all(|other| scope(other) == scope(first)));
+    let member = failure.lasting_stall().and_then(|stall| stall.peers.first()).or(of_only_cluster);
+    let Some(counts) = member.and_then(|member| counts_before(facts, *member, now)) else { return };
+    for peer in &counts.peers {
+        let changed = failure.states.get(peer.peer).changed;
+        // If the last progress is the same event, its witness comes first.
+        if let Some(state) = finding.witnesses.iter().rposition(|witness| Some(witness.event) == changed) {
+            finding.witnesses.remove(state);
+        }
+    }
+    if let Some(recorded) = &mut finding.failure {
+        recorded.counts = Some(Box::new(counts));
+    }
 }
 
 /// Whether the test only waits for a client that is still sending. A lab's test ends its clients with a send, which blocks

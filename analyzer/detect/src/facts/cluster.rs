@@ -5,12 +5,14 @@
 //! logarithmic in the number of events and log entries.
 
 mod columns;
+mod runs;
 mod state;
 
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Event, EventId, PeerId};
 
 use self::columns::PeerLog;
+pub use self::runs::{RunTerm, TermRun};
 pub use self::state::{Cell, ClusterState, Column, Persisted, Row};
 
 use crate::facts::raft::timeline::{Group, value_at};

@@ -6,6 +6,8 @@ pub(crate) mod advances;
 pub(crate) mod ballots;
 pub(crate) mod changes;
 pub(crate) mod configs;
+pub(crate) mod copies;
+pub(crate) mod counts;
 pub(crate) mod exchanges;
 pub(crate) mod histories;
 pub(crate) mod logs;

@@ -21,6 +21,7 @@ pub(crate) use self::steps::Step;
 
 use super::Facts;
 use crate::course::{self, Symptom};
+use crate::facts::trace::failures::Failure;
 
 /// What the trace shows of replicated services.
 #[derive(Default)]
@@ -68,11 +69,11 @@ impl<'t> Service<'t> {
 fn failed_tests(facts: &Facts<'_>) -> FxHashSet<Option<TestId>> {
     let trace = facts.trace();
     let is_delayed = trace.events_with_field(&[Kind::Fault], "point").next().is_some();
-    let is_unrelated = |message| match course::classify(message) {
+    let is_unrelated = |failure: &Failure<'_>| match failure.symptom() {
         Symptom::RemovedGroup => true,
-        symptom => is_delayed && (symptom == Symptom::Size || course::assumes_timing(message)),
+        symptom => is_delayed && (symptom == Symptom::Size || course::assumes_timing(failure.cause, failure.message)),
     };
-    let failures = facts.failures().iter().filter(|failure| !is_unrelated(failure.message));
+    let failures = facts.failures().iter().filter(|failure| !is_unrelated(failure));
     failures.map(|failure| trace.event(failure.event).test()).collect()
 }
 

@@ -5,6 +5,7 @@ pub(crate) mod conditions;
 pub(crate) mod groups;
 pub(crate) mod holders;
 pub(crate) mod holds;
+pub(crate) mod slow_waits;
 pub(crate) mod sockets;
 pub(crate) mod wait_graph;
 pub(crate) mod waits;

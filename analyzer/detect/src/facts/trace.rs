@@ -9,4 +9,5 @@ pub(crate) mod losses;
 pub(crate) mod members;
 pub(crate) mod owners;
 pub mod panics;
+pub mod stacks;
 pub mod stops;

@@ -8,6 +8,8 @@
 //! were really broken. Tests compare that with the results of the detectors, which see only the trace.
 
 mod log;
+#[cfg(test)]
+mod own_ids;
 mod peer;
 mod scene;
 #[cfg(test)]

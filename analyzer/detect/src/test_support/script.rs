@@ -25,6 +25,7 @@ pub(crate) struct Script {
     pub(crate) interval: u64,
     /// The test's verdict; `None` if the run is killed.
     pub(crate) verdict: Option<&'static str>,
+    pub(crate) has_declared_state: bool,
 }
 
 fn merged(mut fields: Value, more: Value) -> Value {
@@ -125,7 +126,10 @@ pub(crate) fn expect(detector: &str, expected: &[&str], play: impl Fn(&mut Scrip
             script.emit(peer, "peer.start", json!({"members": [0, 1, 2], "how": "fresh"}));
         }
         play(&mut script);
-        let Script { mut events, now, verdict, .. } = script;
+        let Script { mut events, now, verdict, has_declared_state, .. } = script;
+        if has_declared_state {
+            events.insert(0, json!({"peerscope": 1, "unit": "ns", "meta": {"declared_state": true}}));
+        }
         events.extend(verdict.map(|it| json!({"ts": now + 1_000, "test": "t", "kind": "test.end", "verdict": it})));
         let found = findings(detector, &events);
         assert_eq!(found.len(), usize::from(!expected.is_empty()), "one-way: {one_way}, {found:?}");

@@ -172,3 +172,28 @@ fn a_choice_gets_advice_only_if_its_kind_has_one_fix() {
     assert_eq!([Choice::MapOrder, Choice::Select].map(has_advice), [true; 2]);
     assert_eq!([Choice::Random, Choice::Clock].map(has_advice), [false; 2]);
 }
+
+#[test]
+fn a_sleep_of_the_test_gets_no_advice_if_the_program_has_panicked() {
+    let sleep = r#""kind":"sleep","task":1,"for":5,"src":"a_test.go:11""#;
+    let pause = r#""kind":"fault","task":2,"what":"pause","point":"lock","for":9,"rule":0,"nth":1,"src":"a.go:13""#;
+    let panic = r#""kind":"log","task":2,"topic":"panic","msg":"send on closed channel","src":"a.go:14""#;
+    assert_eq!(cause(&[sleep, pause, panic], Some(&Doubt::Slept("a_test.go:11".into()))).remedy, "");
+}
+
+#[test]
+fn a_test_that_has_timed_out_is_not_told_to_wait() {
+    let remedy = |failure_ns: u64| {
+        let trace = peerscope_trace::testing::trace_from_jsonl(&format!(
+            r#"{{"peerscope":1,"unit":"ns","meta":{{"language":"go"}}}}
+            {{"ts":0,"kind":"test.begin","task":1,"name":"T"}}
+            {{"ts":1,"kind":"fault","task":2,"what":"preempt","before":"lock","rule":0,"src":"a.go:14"}}
+            {{"ts":{failure_ns},"kind":"log","task":1,"topic":"test","level":"error","msg":"no","src":"a_test.go:9"}}"#
+        ));
+        let effects = Effects { order: Some(order(["a.go:1", "a.go:14"], 0)), ..Effects::default() };
+        let fired = &plan::fired(&trace);
+        let deciding = Deciding { trace: &trace, fired, limit: None, needs_clock: false, effects, sources: &|_| None };
+        deciding.cause().unwrap().remedy
+    };
+    assert_eq!([remedy(2), remedy(5_000_000_000)], [UNAWAITED, ""]);
+}

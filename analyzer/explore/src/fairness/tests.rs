@@ -194,19 +194,47 @@ fn a_timeout_is_ours_if_another_wait_at_its_line_expires_without_delays() {
 }
 
 #[test]
-fn a_pause_or_a_crash_in_uninstrumented_code_may_hide_its_limit() {
-    let pause = DELAY.1.replace(r#""what":"delay""#, r#""what":"pause""#);
-    let go = r#""language":"go""#;
-    assert_eq!(doubt_in(go, &[(1, &pause), WAIT, JOINED], &[], "wrong"), Some(Doubt::Paused));
-
-    let crash_in = |name: &str| {
-        let begin = format!(r#""kind":"task.begin","task":3,"name":"{name}""#);
-        let panic = r#""kind":"log","task":3,"topic":"panic","level":"error","msg":"too slow""#;
-        let trace = trace(go, &[DELAY, WAIT, (500, &begin), (500, panic)]);
-        let failure = trace.events_of(&[Kind::Log]).next().unwrap();
-        may_have_hidden_limit(failure, &Vec::from_iter(delay_events(&trace)))
+fn a_pause_of_another_task_is_in_doubt_only_if_the_clock_is_read() {
+    let doubt = |what: &str, more: &[Step<'_>]| {
+        let hold = DELAY.1.replace("delay", what);
+        doubt_in(r#""language":"go""#, &[&[(1, &*hold), WAIT], more, &[JOINED]].concat(), &[], "wrong")
     };
-    assert!(crash_in(ADOPTED_GOROUTINE) && !crash_in("worker"));
+    let reading = (650, r#""kind":"log","topic":"clock","read":true"#);
+    assert_eq!(doubt("pause", &[]), None);
+    assert_eq!(doubt("pause", &[reading]), Some(Doubt::Paused));
+    assert_eq!(doubt("stall", &[]), Some(Doubt::TestDelayed));
+}
+
+/// The delayed task ends at 600 ms, and a goroutine of uninstrumented code begins at `ms`.
+fn adopted_at(ms: u64, last: &str) -> Trace {
+    let begin = format!(r#""kind":"task.begin","task":3,"name":"{}""#, unrecorded::ADOPTED_GOROUTINE);
+    trace(r#""language":"go""#, &[DELAY, WAIT, (600, r#""kind":"task.end","task":2"#), (ms, &begin), (ms, last)])
+}
+
+#[test]
+fn a_panic_in_uninstrumented_code_counts_unless_a_timer_may_have_started_it() {
+    let doubt_at = |ms| {
+        let trace = adopted_at(ms, r#""kind":"log","task":3,"topic":"panic","level":"error","msg":"too slow""#);
+        let failure = trace.events_of(&[Kind::Log]).next().unwrap();
+        let delays = Vec::from_iter(delay_events(&trace));
+        deciding_limit(failure, &delays, clocks::read(&trace).into_iter(), &Baseline::default(), &|_| None)
+    };
+    assert_eq!((doubt_at(600), doubt_at(650)), (None, Some(Doubt::Paused)));
+}
+
+#[test]
+fn an_unexplained_exit_counts_unless_time_may_have_decided_it() {
+    const EXIT: &str = r#""kind":"process.end","task":1,"how":"exit 3""#;
+    let doubt = |trace: Trace| doubt_of_exit(&trace, &Baseline::default(), &|_| None);
+    let after = |steps: &[Step<'_>]| doubt(trace(r#""language":"go""#, &[&[DELAY, WAIT], steps].concat()));
+    assert_eq!(after(&[JOINED, (700, EXIT)]), None);
+    assert_eq!(doubt(adopted_at(600, EXIT)), None);
+
+    let timeout = [&select(1, 500, EXPIRES)[..], &[(500, EXIT)]].concat();
+    assert_eq!(after(&timeout), Some(Doubt::Timeout("lib.go:9".into())));
+    assert_eq!(doubt(adopted_at(650, EXIT)), Some(Doubt::Paused), "a watchdog has started");
+    assert_eq!(after(&[(500, EXIT)]), Some(Doubt::Paused), "a watchdog has woken up");
+    assert_eq!(after(&[JOINED]), Some(Doubt::Paused), "the exit is not recorded");
 }
 
 #[test]

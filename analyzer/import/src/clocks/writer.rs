@@ -1,5 +1,6 @@
 //! Writes the entries of a log with vector clocks as events.
 
+use peerscope_format::print::template_of;
 use serde_json::Value;
 
 use super::entries::Entry;
@@ -48,7 +49,7 @@ impl Writer {
             let term = print::guessed_term(&entry.text, &entry.fields);
             self.has_guessed_terms |= term.is_some();
             set_default(event, "guessed_term", term);
-            set_default(event, "msg", Some(print::template(&entry.text)));
+            set_default(event, "msg", Some(template_of(&entry.text)));
             set_default(event, "args", (!entry.fields.is_empty()).then(|| entry.fields.clone()));
         }
         events

@@ -2,10 +2,11 @@
 
 use std::borrow::Cow;
 
+use peerscope_format::print::template_of;
 use serde_json::Value;
 
 use super::{Fields, authors, console, dslogs, env_logger, fields, go_log, groups, guess, location};
-use super::{set_default, structured, template, trailing, word};
+use super::{set_default, structured, trailing, word};
 use crate::prefix::{self, Writers};
 use crate::time::Stamp;
 
@@ -170,7 +171,7 @@ impl<'a> Record<'a> {
     pub(crate) fn add_text(&self, event: &mut Fields) {
         event.insert("kind".into(), "log".into());
         // A tab only sets off columns, and would be shown as `\t`.
-        set_default(event, "msg", Some(template(&self.message).replace('\t', " ")));
+        set_default(event, "msg", Some(template_of(&self.message).replace('\t', " ")));
         set_default(event, "args", (!self.fields.is_empty()).then(|| self.fields.clone()));
     }
 

@@ -12,7 +12,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::entries::Entries;
 use super::{Action, History, Holding, Question, Sought, Step};
 use crate::executions::Who;
-use peerscope_report::plumbing::{Plumbing, is_lock_order_field, is_search_field, is_synchronization};
+use peerscope_report::plumbing::{Plumbing, is_recorder_field, is_search_field, is_synchronization};
 use peerscope_report::report::log::describe;
 use peerscope_report::words::{event_text, names, operations};
 
@@ -58,7 +58,7 @@ pub(super) fn find_in_event(sought: &Sought, event: Event<'_>) -> Option<Match> 
     event.record().fields().find_map(|(name, slot, value)| {
         let is_data = match slot {
             Slot::Own(index) => matches!(own.get(usize::from(index))?.ty, FieldType::Any | FieldType::Map),
-            Slot::Extra if is_lock_order_field(event, name) => false,
+            Slot::Extra if is_recorder_field(event, name) => false,
             Slot::Extra => !matches!(name, "via" | "constants" | "protocol" | "bytes") && !is_search_field(event, name),
             Slot::Common(_) => false,
         };

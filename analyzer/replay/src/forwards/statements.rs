@@ -61,7 +61,7 @@ pub(super) fn follow(facts: &Facts<'_>, recording: &Recording, question: Questio
 }
 
 fn flows_by_operand(log: &Log) -> FxHashMap<u32, &Flow> {
-    let of_statements = log.program.statements().flat_map(|(_, it)| it.flows.iter().chain(&it.calls));
+    let of_statements = log.program.statements().flat_map(|(_, it)| it.expressions());
     let mut open = Vec::from_iter(of_statements.chain(log.program.operands().iter().flat_map(|it| &it.flow)));
     let mut flows = FxHashMap::default();
     while let Some(flow) = open.pop() {

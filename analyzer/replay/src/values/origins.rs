@@ -32,6 +32,12 @@ impl<'r> Search<'r> {
     pub(super) fn follow_inputs(&mut self, step: Number, trail: Trail) {
         let (log, Some(statement)) = (self.log, self.log.statement(step)) else { return };
         self.decides = true;
+        // A nil channel blocks forever. Where any other channel came from rarely matters.
+        for channel in &statement.channels {
+            if self.recorded(step, channel.operand) == Some(0) {
+                self.follow(step, channel, &[], trail);
+            }
+        }
         statement.flows.iter().for_each(|flow| self.follow(step, flow, &[], trail));
         for (number, _) in log.values(step).filter(|(_, record)| record.is_write()) {
             self.follow_write(number, &[], trail);

@@ -35,6 +35,8 @@ pub(crate) struct Statement {
     /// Its condition, its results, the values that it sends, or a call that is the whole statement.
     pub(crate) flows: Vec<Flow>,
     pub(crate) calls: Vec<Flow>,
+    /// The channels that it sends on or receives from.
+    pub(crate) channels: Vec<Flow>,
     /// The variables, fields and types of channels that it can change.
     pub(crate) targets: Vec<String>,
     /// The types of channels from which it receives.
@@ -244,6 +246,16 @@ impl Statement {
     /// Whether it can send on a channel.
     pub(crate) fn sends(&self) -> bool {
         self.targets.iter().any(|target| target.starts_with("chan "))
+    }
+
+    /// Whether it asks package `time` for the current time.
+    pub(crate) fn reads_clock(&self) -> bool {
+        self.call(&["Now", "Since", "Until"]).is_some()
+    }
+
+    /// All expressions that it evaluates, except the values that it stores.
+    pub(crate) fn expressions(&self) -> impl Iterator<Item = &Flow> {
+        self.flows.iter().chain(&self.calls).chain(&self.channels)
     }
 
     /// Whether `target` is a field of its method's receiver.

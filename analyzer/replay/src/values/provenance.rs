@@ -57,6 +57,8 @@ impl Replay {
         let mut search = Search::new(log, Links::new(log, trace), &is_tester);
         let is_about_failure = matches!(question, Question::Failure);
         let request = if is_about_failure { failed_request(facts, report) } else { None };
+        // The tester's clock only shows that it has waited. The counts say what the cluster did in that time.
+        search.skips_clock = is_about_failure && subject(facts, report).is_some_and(|it| it.counts().is_some());
         // A question for further places has already had the lines of the stall.
         let wants_stall = is_about_failure && places.start == 0;
         let period = if wants_stall { Period::of(facts, report, request.as_ref()) } else { None };

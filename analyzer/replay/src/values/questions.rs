@@ -49,7 +49,7 @@ fn in_helper(search: &Search<'_>, failure: Event<'_>, step: Number) -> Option<Nu
 
 /// Leads to the errors that have no proven link to the failure.
 fn follow_other_errors(search: &mut Search<'_>, (trace, report): (&Trace, &Report), moment: Number) {
-    let (log, trail, groups) = (search.log, Trail::default(), report.groups());
+    let (log, trail, groups) = (search.log, Trail::default(), report.groups_from_failure());
     let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
     let Some(first) = roots.next() else { return };
     let step_of = |event| links::cause_of(log, trace.event(event)).filter(|step| *step < moment);

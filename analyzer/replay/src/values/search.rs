@@ -136,6 +136,8 @@ pub(super) struct Search<'r> {
     /// What did not happen before this record has no bearing on it.
     pub(super) since: Number,
     pub(super) contrasts: Vec<Contrast>,
+    /// Whether to leave out the tester's steps that read the clock, and all that only they lead to.
+    pub(super) skips_clock: bool,
 }
 
 impl<'r> Search<'r> {
@@ -155,6 +157,7 @@ impl<'r> Search<'r> {
             trouble,
             packages,
             contrasts,
+            skips_clock: false,
         }
     }
 
@@ -202,6 +205,9 @@ impl<'r> Search<'r> {
                 break;
             }
             let (Some(record), Some(statement)) = (self.log.get(step), self.log.statement(step)) else { continue };
+            if self.skips_clock && statement.reads_clock() && self.is_tester(step) {
+                continue;
+            }
             // A service's story would otherwise fill up with the lines of its Raft. The working directory's package is
             // the one under test, so coming back to it is free.
             if !trail.is_abroad

@@ -9,6 +9,7 @@ use std::fmt::{Arguments, Write};
 
 use peerscope_detect::facts::Facts;
 use peerscope_detect::finding::Severity;
+use peerscope_format::print::SECTION_FIELD;
 use peerscope_format::shape::Slot;
 use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
@@ -319,7 +320,8 @@ fn fields(event: Event<'_>) -> impl Iterator<Item = (&str, Slot, ValueRef<'_>)> 
         let entries = entries.into_iter().flatten().map(|(name, value)| (name, Slot::Extra, value));
         std::iter::once((name, slot, value)).chain(entries)
     });
-    all.take(MAX_FIELDS).filter(|(name, ..)| name.len() <= MAX_TEXT)
+    // The duration of a section differs in every run.
+    all.take(MAX_FIELDS).filter(|(name, ..)| name.len() <= MAX_TEXT && *name != SECTION_FIELD)
 }
 
 fn field<'t>(event: Event<'t>, name: &str) -> Option<ValueRef<'t>> {

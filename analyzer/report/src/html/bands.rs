@@ -6,7 +6,7 @@ use crate::words::story::bands::Band;
 /// The number of colors in the style sheet, which the attribute `data-c` selects.
 pub(super) const COLORS: u64 = 8;
 
-/// The color of a term. Values from [`COLORS`] up are gray.
+/// The color of a log entry's term. Values from [`COLORS`] up are gray.
 pub(super) fn color(term: Option<u64>) -> u64 {
     term.and_then(|term| term.checked_sub(1)).map_or(COLORS, |term| term % COLORS)
 }
@@ -18,6 +18,17 @@ impl Band<'_> {
             Some("leader") => Some("rect.leader"),
             Some("candidate" | "precandidate") => Some("rect.candidate"),
             _ => (self.role.is_some() || self.term.is_some()).then_some("rect.follower"),
+        }
+    }
+
+    /// Color means role, as in the viewer.
+    pub(super) fn color(self) -> u64 {
+        const BLUE: u64 = 0;
+        const ORANGE: u64 = 3;
+        match self.role {
+            Some("leader") => BLUE,
+            Some("candidate" | "precandidate") => ORANGE,
+            _ => COLORS,
         }
     }
 
@@ -62,7 +73,7 @@ impl Legend {
                 Some("follower") => "F: follower",
                 _ => "no letter: other or unknown role",
             };
-            self.add(shape, color(Some(1)), text);
+            self.add(shape, band.color(), text);
         }
         if let Some((shape, text)) = band.fault_shape().zip(band.fault) {
             self.add(shape, COLORS, text);

@@ -5,11 +5,11 @@ use peerscope_detect::detect::registry;
 use peerscope_detect::finding::{Class, Severity, TEST_FAILED};
 
 use super::markup::Markup;
-use super::{LIST_BYTES, Run, log, proof, state};
+use super::{LIST_BYTES, Run, answers, log, proof, state};
 use crate::report::text::finding::{context, location};
-use crate::report::text::{UNRELATED, has_proven_error};
+use crate::report::text::has_proven_error;
 use crate::report::twin::Cause;
-use crate::report::{FindingNote, Group, Invocation, Report};
+use crate::report::{FindingNote, Group, Invocation, Report, counts};
 use crate::words::story;
 
 /// How many of a finding's causes are named.
@@ -23,8 +23,8 @@ pub(super) fn index(out: &mut Markup, report: &Report, groups: &[Group]) {
     let mut entries = Vec::new();
     for bug in groups.chunk_by(|_, next| next.depth > 0) {
         let relation = if has_proven_error(report, bug) { "led to" } else { "may have led to" };
-        let label =
-            |group: &Group| if group.depth > 0 { Some(relation) } else { group.is_unrelated.then_some("also found") };
+        let is_aside = bug[0].is_unrelated && !bug[0].precedes_failure;
+        let label = |group: &Group| if group.depth > 0 { Some(relation) } else { is_aside.then_some("also found") };
         entries.extend(bug.iter().map(|group| (&report.findings[group.shown], label(group))));
     }
     out.nest("nav.card", |out| {
@@ -50,6 +50,7 @@ pub(super) fn evidence(out: &mut Markup, run: &Run<'_, '_>, index: usize, cause:
             "The diagram shows the recorded schedule. The bug appears in another order of these steps.",
         );
     }
+    answers::write(out, run, finding);
     state::write(out, run, finding, story.lanes.by_peer && !run.facts.trace().peers().is_empty());
     // The log is the only lead for a failed test without a known cause.
     log::write(out, run, &story, finding.detector == TEST_FAILED && finding.caused_by.is_empty());
@@ -79,8 +80,8 @@ pub(super) fn write(
             if let Some(witness) = finding.responsible().filter(|_| report.traces.len() > 1) {
                 out.text(format_args!(", in {}", report.traces[witness.trace].path));
             }
-            if group.is_unrelated {
-                out.text(format_args!(", {UNRELATED}"));
+            if let Some(note) = group.missing_link() {
+                out.text(format_args!(", {note}"));
             }
             let causes = || group.causes.iter().map(|cause| &report.findings[*cause]);
             let relation = format!(", {} ", crate::report::text::finding::relation(report, group));
@@ -97,6 +98,11 @@ pub(super) fn write(
             out.nest("p.fix", |out| {
                 out.leaf("b", "Fix: ");
                 out.prose(&finding.fix);
+            });
+        }
+        if let Some(counted) = finding.counts() {
+            out.details(counts::heading(counted), true, |out| {
+                out.nest("ul", |out| counts::rows(counted).iter().for_each(|row| out.leaf("li", row)));
             });
         }
         match evidence {

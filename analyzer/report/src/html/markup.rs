@@ -97,6 +97,14 @@ impl Markup {
         self.element(selector, attributes, |_| {});
     }
 
+    /// Embeds an SVG document as an image, in which a browser runs no script and loads nothing.
+    pub(super) fn picture(&mut self, svg: &str, description: &'static str) {
+        // A browser keeps all other characters of a data URL.
+        let url = svg.replace('%', "%25").replace('#', "%23").replace('\n', "%0A");
+        let url = html_escape::encode_double_quoted_attribute(&url);
+        self.0.extend(["<img alt=\"", description, "\" src=\"data:image/svg+xml;charset=utf-8,", &url, "\"/>"]);
+    }
+
     /// A section that the reader can collapse.
     pub(super) fn details(&mut self, summary: impl Display, is_open: bool, content: impl FnOnce(&mut Self)) {
         self.element("details", if is_open { &[("open", &"")] } else { &[] }, |out| {

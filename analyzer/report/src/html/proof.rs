@@ -3,11 +3,11 @@
 //! Each row draws its own slice of the diagram in percentages, so the diagram stays aligned however the text wraps.
 
 use super::Run;
-use super::bands::{COLORS, Legend, color};
+use super::bands::{COLORS, Legend};
 use super::markup::Markup;
 use crate::report::{FindingNote, WitnessNote};
 use crate::words::story::bands::Band;
-use crate::words::story::{ArrowKind, Bar, BarKind, Owner, Step, StepKind, Story};
+use crate::words::story::{Arrow, ArrowKind, Bar, BarKind, Owner, Step, StepKind, Story};
 
 struct Diagram<'a> {
     story: &'a Story,
@@ -136,15 +136,29 @@ impl Diagram<'_> {
     fn role(&mut self, out: &mut Markup, band: Band<'_>, half: usize, is_start: bool) {
         let Some(shape) = band.shape() else { return };
         self.legend.add_band(band);
-        rectangle(out, shape, color(band.term), half, -15, 30);
+        rectangle(out, shape, band.color(), half, -15, 30);
         if is_start {
             let ((y, top), label) = ([("0", 0), ("100%", -14)][half], band.label());
             let radius = (4 * label.len() as i32).max(15);
-            out.element("svg", &[("y", &y), ("data-c", &color(band.term))], |out| {
+            out.element("svg", &[("y", &y), ("data-c", &band.color())], |out| {
                 out.empty(shape, &[("x", &-radius), ("y", &top), ("width", &(2 * radius)), ("height", &14)]);
                 out.leaf_with(band.text_shape(), &[("y", &(top + 7))], label);
             });
         }
+    }
+
+    /// A lost message, which ends in a cross before the lane that it is for.
+    fn lost(&mut self, out: &mut Markup, arrow: &Arrow) {
+        let from = arrow.from.1 as f64;
+        let to = arrow.to.1 as f64;
+        let (x1, x2) = (self.x(from), self.x(to - 0.3 * (to - from).signum()));
+        self.legend.add("line.lost", COLORS, "lost message");
+        out.empty("line.lost", &[("x1", &x1), ("y1", &"50%"), ("x2", &x2), ("y2", &"50%")]);
+        out.element("svg", &[("x", &x2), ("y", &"50%")], |out| {
+            for y in [-4, 4] {
+                out.empty("line.lost", &[("x1", &-4), ("y1", &y), ("x2", &4), ("y2", &-y)]);
+            }
+        });
     }
 
     /// The parts of the arrows that cross this row.
@@ -157,6 +171,10 @@ impl Diagram<'_> {
             let (line, head, meaning) = match arrow.kind {
                 ArrowKind::Blocked => ("line.blocked", "line.blocked.head", "blocked by"),
                 ArrowKind::Guess => ("line.arrow.guess", "line.arrow.guess.head", "message, guessed from its content"),
+                ArrowKind::Lost => {
+                    self.lost(out, arrow);
+                    continue;
+                }
                 ArrowKind::Before => ("line.arrow", "line.arrow.head", "happens before"),
                 ArrowKind::Message | ArrowKind::Reply => ("line.arrow", "line.arrow.head", "message"),
             };

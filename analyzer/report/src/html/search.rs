@@ -11,7 +11,6 @@ use crate::report::Report;
 use crate::report::search::Entry;
 use crate::report::twin::Cause;
 use crate::words::names::enumerate;
-use crate::words::story::Stories;
 
 /// One cause, with what its section needs.
 pub struct Section<'a> {
@@ -84,12 +83,7 @@ impl Section<'_> {
         match self.finding.and_then(|(report, index)| Some((report, index, read(report)?))) {
             Some((report, index, trace)) => {
                 let facts = Facts::new(&trace, &[]);
-                finding::evidence(
-                    out,
-                    &Run { facts: &facts, report, stories: Stories::new(&facts) },
-                    index,
-                    self.cause,
-                );
+                finding::evidence(out, &Run::new(&facts, report), index, self.cause);
             }
             None => out.leaf("p.omitted", "This failure has no diagram. Its output is in the whole report below."),
         }

@@ -11,7 +11,7 @@ use peerscope_detect::facts::WaitOn;
 use peerscope_trace::model::{EventId, PeerId, TaskId};
 
 use super::Run;
-use super::bands::{COLORS, Legend, color};
+use super::bands::{COLORS, Legend};
 use super::markup::Markup;
 use crate::report::duration;
 use crate::report::escape::clip;
@@ -171,7 +171,7 @@ impl Timeline<'_, '_> {
         }
         for (band, x, width) in stretches(&pixels.map(|band| Band { fault: None, ..band })) {
             let Some(shape) = band.shape() else { continue };
-            block(out, shape, color(band.term), x, width, 14);
+            block(out, shape, band.color(), x, width, 14);
             if width > 7 * band.label().len() {
                 out.leaf_with(band.text_shape(), &[("x", &(x + width / 2)), ("y", &(ROW / 2))], band.label());
             }

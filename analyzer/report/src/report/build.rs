@@ -3,12 +3,15 @@
 //! It resolves ids to names, finds the test phase of each finding, and quotes the source lines of its events.
 
 pub(super) mod options;
+mod stacks;
+pub(super) mod unseen;
 
 use peerscope_detect::detect::detector::Detector;
 use peerscope_detect::detect::linker::Linked;
 use peerscope_detect::detect::registry::DETECTORS;
 use peerscope_detect::detect::{self, Verdict};
 use peerscope_detect::facts::Facts;
+use peerscope_detect::facts::trace::stacks::Stacks;
 use peerscope_detect::facts::trace::stops::killed_processes;
 use peerscope_detect::finding::{TEST_FAILED, Witness};
 use peerscope_format::vocabulary::{Body, Kind};
@@ -17,7 +20,7 @@ use peerscope_trace::read::{Problem, ProblemKind, Progress};
 use rustc_hash::FxHashSet;
 
 use super::excerpt::Excerpts;
-use super::{ClockNote, FindingNote, GapNote, Options, ProblemNote, Report, TraceNote, WitnessNote, unseen};
+use super::{ClockNote, FindingNote, GapNote, Options, ProblemNote, Report, TraceNote, WitnessNote};
 
 pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) -> Option<Report> {
     let (trace, problems) = (facts.trace(), facts.problems());
@@ -52,7 +55,13 @@ pub(super) fn findings(trace: &Trace, options: &Options, findings: Vec<Linked>) 
     let mut excerpts =
         Excerpts::new(options.source_root.as_deref()).unchanged_since(trace.sources().first().map(|it| &*it.name));
     let names: Vec<String> = findings.iter().map(|linked| linked.id.clone()).collect();
-    findings.into_iter().map(|linked| finding(trace, &phases, &mut excerpts, &names, linked)).collect()
+    let stacks = Stacks::new(trace);
+    let note = |linked| {
+        let mut note = finding(trace, &phases, &mut excerpts, &names, linked);
+        stacks::add(trace, &stacks, &mut excerpts, &mut note);
+        note
+    };
+    findings.into_iter().map(note).collect()
 }
 
 fn ids(trace: &Trace, peers: &[PeerId]) -> Vec<String> {
@@ -102,6 +111,7 @@ fn finding(
         cluster: key_event.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),
         peers: ids(trace, &finding.peers),
         term: finding.term.map(|term| term.0),
+        indexes: finding.indexes,
         phase,
         ts: key_event.ts(),
         sim: key_event.sim(),

@@ -83,7 +83,7 @@ fn details(report: &Report, group: &Group) -> io::Result<String> {
     let mut out = Vec::new();
     text::group(report, group, &mut out, super::Style::Plain)?;
     let trace = trace_of(report, group).map_or_else(String::new, |path| format!("    trace: {}", line(path)));
-    let note = if group.is_unrelated { format!("{}:\n", text::UNRELATED) } else { String::new() };
+    let note = group.missing_link().map(|note| format!("{note}:\n")).unwrap_or_default();
     Ok(format!("{note}{}{trace}", String::from_utf8_lossy(&out)))
 }
 

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::fmt::{self, Write};
 use std::path::{Path, is_separator};
 
-pub use peerscope_format::escape::{escape, is_unsafe};
+pub use peerscope_format::escape::{escape, is_unsafe, without_colors};
 
 /// Shows anything with [`escape`] applied.
 pub struct Escaped<T>(pub T);
@@ -23,20 +23,6 @@ impl<T: fmt::Display> fmt::Display for Escaped<T> {
         }
         write!(Escaping(out), "{}", self.0)
     }
-}
-
-/// Removes the codes that set a terminal's colors and font. Other control codes are left for [`escape`].
-pub fn without_colors(text: String) -> String {
-    const START: &str = "\x1b[";
-    let Some((plain, rest)) = text.split_once(START) else { return text };
-    let mut plain = plain.to_owned();
-    for part in rest.split(START) {
-        match part.trim_start_matches(|it: char| it.is_ascii_digit() || matches!(it, ';' | ':')).strip_prefix('m') {
-            Some(after) => plain.push_str(after),
-            None => plain.extend([START, part]),
-        }
-    }
-    plain
 }
 
 /// Escapes `text` for an element or a double-quoted attribute of XML or HTML. The caller deals with control characters.

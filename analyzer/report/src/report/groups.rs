@@ -3,6 +3,8 @@
 //!
 //! Grouping is a view. [`Report::findings`] keeps every occurrence under its own id.
 
+mod leading;
+
 use std::collections::{HashMap, HashSet};
 
 use peerscope_detect::course;
@@ -32,6 +34,20 @@ pub struct Group {
     /// Whether its test failed, and no link was found from it or its root cause to that failure. It may still be the
     /// cause.
     pub is_unrelated: bool,
+    /// Whether it is listed before a failure that nothing explains, although no link to that failure was found.
+    pub precedes_failure: bool,
+}
+
+impl Group {
+    /// Returns what every format says of it if it has no link to a failure. Diagnosis can miss a link, so the words do
+    /// not rule one out.
+    pub(crate) fn missing_link(&self) -> Option<&'static str> {
+        match (self.is_unrelated, self.precedes_failure) {
+            (false, _) => None,
+            (true, true) => Some("no proven link to the failure"),
+            (true, false) => Some("also found, with no proven link to the failure"),
+        }
+    }
 }
 
 impl FindingNote {
@@ -72,7 +88,14 @@ impl FindingNote {
 
 impl Report {
     /// One group per bug, in reading order: each root cause is followed by its consequences, and the worst comes first.
+    /// A failure that nothing explains comes after the best finding of its test.
     pub fn groups(&self) -> Vec<Group> {
+        leading::findings_first(&self.findings, self.groups_from_failure())
+    }
+
+    /// As [`Report::groups`], but the failed tests and their causes always come first. An analysis that works back from
+    /// the failure starts with these, and not with a finding that may have nothing to do with it.
+    pub fn groups_from_failure(&self) -> Vec<Group> {
         let mut numbers = HashMap::new();
         let mut earlier: HashMap<&str, usize> = HashMap::new();
         let mut group_of: Vec<usize> = Vec::with_capacity(self.findings.len());
@@ -91,7 +114,13 @@ impl Report {
     /// As [`Report::groups`], but every occurrence is a group of its own.
     pub(super) fn ungrouped(&self) -> Vec<Group> {
         let group_of: Vec<usize> = (0..self.findings.len()).collect();
-        in_reading_order(&self.findings, merge(&self.findings, &group_of), &group_of)
+        let groups = in_reading_order(&self.findings, merge(&self.findings, &group_of), &group_of);
+        leading::findings_first(&self.findings, groups)
+    }
+
+    /// Returns the first finding that is listed before a failure which nothing explains.
+    pub fn finding_before_failure(&self) -> Option<&FindingNote> {
+        self.groups().iter().find(|group| group.precedes_failure).map(|group| &self.findings[group.shown])
     }
 }
 
@@ -166,7 +195,16 @@ fn merge(findings: &[FindingNote], group_of: &[usize]) -> Vec<Group> {
             peers.dedup();
         }
         let count = own().map(|index| findings[index].count).sum();
-        groups.push(Group { shown, occurrences, count, peers, causes, depth: 0, is_unrelated: false });
+        groups.push(Group {
+            shown,
+            occurrences,
+            count,
+            peers,
+            causes,
+            depth: 0,
+            is_unrelated: false,
+            precedes_failure: false,
+        });
     }
     groups
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use peerscope_detect::facts::trace::stacks::STACKS_KEY;
 use peerscope_detect::facts::{Facts, Hold, WaitOn};
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Dense, PeerId, TaskId, Trace};
@@ -253,7 +254,8 @@ fn header(header: &peerscope_format::header::TraceHeader) -> Vec<(String, String
         ("clock", &header.clock),
     ];
     let own = own.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value.clone()?)));
-    let free = header.meta.iter().map(|(key, value)| (key.clone(), show(value)));
+    let free = header.meta.iter().filter(|(key, _)| !key.starts_with(STACKS_KEY));
+    let free = free.map(|(key, value)| (key.clone(), show(value)));
     own.chain(free).collect()
 }
 

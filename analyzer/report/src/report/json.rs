@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 use serde_json::ser::{CompactFormatter, Formatter, Serializer};
 
+use super::counts::json::CountsDto;
 use super::escape::is_unsafe;
 use super::{ClockNote, Detail, FindingNote, Format, GapNote, Group, Report, TraceNote, WitnessNote};
 
@@ -73,6 +74,8 @@ struct FindingDto<'r> {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     unrelated: bool,
     fix: &'r str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    counts: Option<CountsDto<'r>>,
     #[serde(skip_serializing_if = "<[u32]>::is_empty")]
     schedule: &'r [u32],
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -168,6 +171,7 @@ impl<'r> From<&'r FindingNote> for FindingDto<'r> {
             caused_by: note.caused_by.iter().map(String::as_str).collect(),
             unrelated: false,
             fix: &note.fix,
+            counts: note.counts().map(CountsDto::from),
             schedule: &note.schedule,
             occurrences: Vec::new(),
         }

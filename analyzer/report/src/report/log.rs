@@ -8,8 +8,10 @@ pub mod fields;
 mod json;
 pub(crate) mod line;
 pub(crate) mod primitive;
+mod terms;
 #[cfg(test)]
 mod tests;
+pub(crate) mod topics;
 
 use std::collections::BTreeSet;
 use std::hash::Hash;
@@ -17,20 +19,21 @@ use std::io::{self, Write};
 use std::ops::RangeInclusive;
 
 use peerscope_detect::describe::constants;
-use peerscope_detect::facts::Guesses;
 use peerscope_detect::finding::Severity;
 use peerscope_format::filter::Level;
-use peerscope_format::print::{self, Columns, Line};
+use peerscope_format::print::{self, Columns, Line, LongLines};
 use peerscope_format::shape::Slot;
-use peerscope_format::value::{FieldType, Id, MapRef, ValueRef};
+use peerscope_format::value::{FieldType, Id, ValueRef};
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Accuracy, Dense, Event, EventId, PeerId, Table, TaskId, Trace};
 use peerscope_trace::text::duration::timestamp;
 use peerscope_trace::text::time_of_day::{self, TIME_OF_DAY};
 
 pub use self::json::write_json;
+pub use self::terms::{filed_term, is_in_term, next_term};
 
 use self::line::{label_of, line_of, name_test};
+use self::topics::topics_of;
 use super::escape::{clip, escape, without_colors};
 use super::style::{Ink, Pen, Style};
 use super::template;
@@ -56,6 +59,8 @@ pub struct Options {
     pub simulated: bool,
     /// The total width available for columns, in characters.
     pub width: usize,
+    /// What becomes of a line that exceeds that width.
+    pub long_lines: LongLines,
 }
 
 /// How many neighbours an event has on each side.
@@ -125,15 +130,19 @@ impl Options {
     pub(crate) fn selects(&self, trace: &Trace, event: Event<'_>) -> bool {
         let has_peer = || event.peer().map_or(self.peers.is_empty(), |peer| self.selects_peer(trace, peer));
         let has_task = || event.task().is_some_and(|task| names(trace.tasks(), task, &self.tasks));
-        let term = || filed_term(event).or_else(|| guessed_term(event));
         // Go programs have topics such as `VOTE`.
         let is_wanted = |topic: &str| self.topics.iter().any(|wanted| wanted.eq_ignore_ascii_case(topic));
         let time = || if self.simulated { event.sim() } else { Some(event.ts()) };
         self.times.as_ref().is_none_or(|times| time().is_some_and(|time| times.contains(&time)))
             && has_peer()
             && (self.tasks.is_empty() || has_task())
-            && (self.term.is_none() || term() == self.term)
-            && (self.topics.is_empty() || event.topic().is_some_and(is_wanted))
+            && self.term.is_none_or(|term| is_in_term(event, term))
+            && (self.topics.is_empty() || topics_of(event).any(is_wanted))
+    }
+
+    /// Returns empty columns. `heading` is as wide as what precedes them in a row.
+    pub(crate) fn new_columns(&self, heading: &str, style: Style) -> Columns {
+        Columns::new(heading, self.width, style == Style::Coloured).with_long_lines(self.long_lines)
     }
 
     pub(crate) fn selects_peer(&self, trace: &Trace, peer: PeerId) -> bool {
@@ -150,25 +159,6 @@ pub(crate) fn time_of_day_of(event: Event<'_>) -> Option<String> {
 fn time_width(trace: &Trace) -> usize {
     let has_times_of_day = trace.sources().iter().any(|source| source.time_of_day().is_some());
     if has_times_of_day { "10:00:05.250000".len() } else { 14 }
-}
-
-/// The term under which `event` is listed. A line's own value `term` wins over the term of its peer, which a declared
-/// state updates only after a step. Detectors and rules keep the latter, because the value may be that of a message.
-pub fn filed_term(event: Event<'_>) -> Option<u64> {
-    let own = || {
-        let source = event.trace().source(event.source());
-        // An importer has chosen the term already, and a Go program is recorded with its exact term.
-        if event.kind() != Some(Kind::Log) || source.is_imported() || source.is_go() {
-            return None;
-        }
-        print::term_of(event.field::<MapRef<'_>>("args")?.get(print::TERM_FIELD)?)
-    };
-    own().or(event.term().map(|term| term.0))
-}
-
-/// The term that an importer guessed from a log message.
-fn guessed_term(event: Event<'_>) -> Option<u64> {
-    event.field("guessed_term")
 }
 
 /// Whether one of `wanted` is the id or the name of `row`.
@@ -202,12 +192,13 @@ pub fn misses(trace: &Trace, options: &Options) -> Vec<String> {
     }
     if !options.topics.is_empty() {
         let there: BTreeSet<&str> = trace.events().filter_map(Event::topic).collect();
-        let is_there = |wanted: &&String| there.iter().any(|topic| topic.eq_ignore_ascii_case(wanted));
+        let is_there =
+            |wanted: &&String| trace.events().flat_map(topics_of).any(|topic| topic.eq_ignore_ascii_case(wanted));
         let found = options.topics.iter().filter(is_there).cloned().collect();
         miss("event with topic", &options.topics, &found, there.into_iter().map(str::to_owned).collect());
     }
     if let Some(term) = options.term
-        && !trace.events_of(&[Kind::Log]).any(|event| filed_term(event).or(guessed_term(event)) == Some(term))
+        && !trace.events_of(&[Kind::Log]).any(|event| is_in_term(event, term))
     {
         let all: Vec<String> = trace.terms().iter().map(u64::to_string).collect();
         miss("event in term", &[term.to_string()], &all.iter().cloned().collect(), all.clone());
@@ -279,6 +270,7 @@ pub(crate) fn describe_with_arguments(event: Event<'_>) -> String {
         if is_shown_as_term || is_in_text || template::shows(msg, name) {
             continue;
         }
+        text.truncate(print::without_line_end(&text).len());
         let separator = if text.is_empty() { "" } else { " " };
         let pair = match value {
             ValueRef::Text(value) if value.is_empty() || value.contains(' ') => {
@@ -319,7 +311,7 @@ pub(crate) fn describe_with(event: Event<'_>, names: bool) -> String {
         let absent = matches!(slot, Slot::Own(place) if own[usize::from(place)].ty != FieldType::Any);
         match value {
             ValueRef::Null if absent => {}
-            _ if crate::plumbing::is_lock_order_field(event, name) => {}
+            _ if crate::plumbing::is_recorder_field(event, name) => {}
             // It is shown in the column of times.
             _ if name == TIME_OF_DAY && event.time_of_day().is_some() => {}
             ValueRef::Text(value) if value.is_empty() || value.contains(' ') => {
@@ -444,7 +436,6 @@ impl Page {
         let (peer_width, task_width) = (self.peer_width, self.task_width);
         let time_width = time_width(trace);
         // Messages are not paired in a live log, because the other end may be in an earlier part.
-        let guesses = matches!(self.marks, Marks::Numbers { .. }).then(|| Guesses::new(trace)).unwrap_or_default();
         for event in selected.events() {
             if !std::mem::replace(&mut self.begun, true) {
                 let (marks, event) = (self.marks.width(), self.marks.title());
@@ -456,16 +447,19 @@ impl Page {
             }
             let time = options.printed_time(event);
             pen.put(Ink::Faint, format_args!("{} {time:>time_width$} ", self.marks.of(event)))?;
-            let guess = || guessed_term(event).map_or_else(String::new, |term| format!("t{term}?"));
-            let term = filed_term(event).map_or_else(guess, |term| format!("t{term}"));
+            let line = line_of(event, None, "");
+            let mut term = String::new();
+            line.push_term(&mut term);
             let ink = event.peer().map_or(Ink::Plain, |peer| Ink::Color(print::color_of_peer(&label_of(trace, peer))));
             let (peer, task) = (heads.peer(event), heads.task(event));
             pen.put(ink, format_args!("{peer:<peer_width$} {term:<4} {task:<task_width$} "))?;
             if event.kind() == Some(Kind::Log) {
-                write_level_and_topic(line_of(event, None, ""), ink, pen)?;
+                write_level_and_topic(line, ink, pen)?;
             }
             pen.put(ink, clip(&describe_with_arguments(event), MAX_TEXT))?;
-            if let Some(send) = guesses.send_of(event.id()) {
+            if let Marks::Numbers { .. } = self.marks
+                && let Some(send) = trace.pairs().send_of(event.id())
+            {
                 pen.put(Ink::Faint, format_args!("  (inferred: sent at #{})", send.0))?;
             }
             if let Some(src) = event.src() {
@@ -481,8 +475,7 @@ impl Page {
         let marks = self.marks.width();
         let time_width = time_width(trace);
         let heading = format!("{:>marks$} {:>time_width$}", self.marks.title(), "time");
-        let columns =
-            self.columns.get_or_insert_with(|| Columns::new(&heading, options.width, style == Style::Coloured));
+        let columns = self.columns.get_or_insert_with(|| options.new_columns(&heading, style));
         let peers: BTreeSet<PeerId> = selected.events().filter_map(Event::peer).collect();
         for peer in peers {
             columns.add_peer(&label_of(trace, peer));

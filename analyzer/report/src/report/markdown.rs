@@ -40,7 +40,7 @@ pub fn findings(report: &Report, out: &mut dyn Write, root: Option<&Path>) -> io
     for bug in bugs.iter().take(MAX_BUGS) {
         let finding = &report.findings[bug[0].shown];
         let at = finding.src().map(|src| format!(" at {}", code(src))).unwrap_or_default();
-        let unrelated = if bug[0].is_unrelated { format!(" ({})", text::UNRELATED) } else { String::new() };
+        let unrelated = bug[0].missing_link().map(|note| format!(" ({note})")).unwrap_or_default();
         writeln!(out, "### {} {}{at}{unrelated}\n", finding.severity.name(), code(finding.detector))?;
         if let Some((file, line)) = finding.src().and_then(excerpt::split) {
             block(out, if file.ends_with(".go") { "go" } else { "rust" }, |out| {

@@ -121,7 +121,7 @@ impl Export<'_, '_> {
                 continue;
             }
             // Perfetto draws all flows alike, so the name of the receive marks a guess.
-            let guess = facts.guesses().received_at(event.id()).filter(|pair| !pair.is_exact);
+            let guess = facts.trace().pairs().received_at(event.id()).filter(|pair| !pair.is_exact);
             let name = format!("{}{}", event.kind_name(), if guess.is_some() { " (guessed send)" } else { "" });
             let mut slice = slice("event", &name, event)
                 .text("text", Some(&log::describe(event)))
@@ -253,7 +253,7 @@ fn deliveries(facts: &Facts<'_>) -> Vec<(EventId, EventId)> {
     let mut pairs = Vec::from_iter(facts.transfers().all().iter().map(|transfer| (transfer.send, transfer.receive)));
     // Perfetto draws a flow only forwards in time.
     pairs.retain(|(send, receive)| send < receive);
-    pairs.extend(facts.guesses().pairs().iter().map(|pair| (pair.send, pair.receive)));
+    pairs.extend(facts.trace().pairs().without_ids().map(|pair| (pair.send, pair.receive)));
     for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous) {
         pairs.extend(rpc.recvs.iter().filter_map(|receive| Some((rpc.send?, *receive))));
         let returned = rpc.return_.filter(|_| rpc.outcome.is_none_or(|outcome| outcome == "ok"));

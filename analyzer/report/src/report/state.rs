@@ -2,6 +2,7 @@
 //!
 //! It also chooses the moment and the log indexes to show for a finding.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use peerscope_detect::detect::registry;
@@ -18,7 +19,7 @@ use super::{FindingNote, Style};
 
 /// Longer names are clipped in text.
 const MAX_NAME: usize = 32;
-/// The most indexes that are taken from a finding's title.
+/// The most indexes that a finding puts in focus.
 const MAX_FOCUS: usize = 3;
 
 impl FindingNote {
@@ -30,20 +31,11 @@ impl FindingNote {
         })
     }
 
-    /// The log indexes that its title names, as in `entry 4`, `index 4` or `commitIndex=4`.
+    /// The log indexes to put in focus. Index 0 has no entry.
     pub fn log_indexes(&self) -> Vec<u64> {
-        let mut indexes = Vec::new();
-        let words: Vec<_> = self.title.split([' ', '=']).collect();
-        for pair in words.windows(2) {
-            if (matches!(pair[0], "entry" | "entries" | "index") || pair[0].ends_with("Index"))
-                && let Ok(index @ 1..) = pair[1].trim_end_matches([',', ':', ';']).parse::<u64>()
-                && indexes.len() < MAX_FOCUS
-                && !indexes.contains(&index)
-            {
-                indexes.push(index);
-            }
-        }
-        indexes
+        let mut seen = BTreeSet::new();
+        let entries = self.indexes.iter().copied().filter(|index| *index > 0);
+        entries.filter(|index| seen.insert(*index)).take(MAX_FOCUS).collect()
     }
 
     /// The event after which the cluster state shows it: its last witness.

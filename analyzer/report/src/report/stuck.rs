@@ -1,14 +1,16 @@
 //! The report of `peerscope stuck`: the tasks that are unfinished at one moment of a trace. For each, it shows the
 //! source line, what it waits for and since when, which task holds that, and which locks it holds itself.
 //!
-//! The text lists each deadlock cycle once, followed by the tasks that it blocks. The other waiting tasks follow,
-//! grouped by the root of their wait chain, and then the tasks that are not waiting. The text shows only the next step
-//! of each chain, while the JSON has whole chains.
+//! The text begins with the overdue waits. It then lists each deadlock cycle once, followed by the tasks that it blocks.
+//! The other waiting tasks follow, grouped by the root of their wait chain, and then those that are in no recorded wait.
+//! The text shows only the next step of each chain, while the JSON has whole chains.
 
 mod blocks;
 mod ended;
 mod goroutines;
+mod groups;
 mod helpers;
+mod overdue;
 mod stalls;
 #[cfg(test)]
 mod tests;
@@ -18,16 +20,20 @@ use std::io::{self, Write};
 use peerscope_format::vocabulary::Kind;
 use serde::{Serialize, Serializer};
 
+pub(crate) use self::blocks::verdict;
 use self::blocks::{Block, blocks, fold};
 use self::ended::Ended;
 use self::goroutines::Dump;
-use self::helpers::LastWakers;
+pub(crate) use self::groups::Listed;
+use self::helpers::OtherEnds;
+use self::overdue::OverdueNote;
 pub use self::stalls::Stalls;
 use std::collections::BTreeSet;
 
 use peerscope_detect::describe::Words;
 use peerscope_detect::detect::chains;
 use peerscope_detect::detect::gaps::filtered;
+use peerscope_detect::detect::stacks::called_from;
 use peerscope_detect::facts::{Doubt, Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
 use peerscope_trace::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
 use peerscope_trace::read::{Problem, ProblemKind};
@@ -42,7 +48,7 @@ use super::style::{Ink, Pen, Style};
 pub const WIDTH: usize = 120;
 /// The maximum number of tasks shown in one block. The rest are only counted.
 const MAX_WAITING: usize = 30;
-/// The maximum number of tasks shown that are not waiting.
+/// The maximum number of tasks shown that are in no recorded wait.
 const MAX_RUNNING: usize = 10;
 /// The number of blocks shown.
 const MAX_BLOCKS: usize = 12;
@@ -60,6 +66,7 @@ pub struct StuckReport {
     cycles: Vec<Vec<String>>,
     /// The sections of the text, in order.
     blocks: Vec<Block>,
+    overdue: Vec<OverdueNote>,
     dumps: Vec<Dump>,
     /// The processes that had ended by then.
     ended: Vec<Ended>,
@@ -80,6 +87,8 @@ pub enum Evidence {
 
 #[derive(Clone, Debug, Serialize)]
 struct TaskNote {
+    #[serde(skip)]
+    id: Option<TaskId>,
     task: String,
     name: String,
     peer: Option<String>,
@@ -88,7 +97,13 @@ struct TaskNote {
     since_ts: u64,
     for_ns: u64,
     src: Option<String>,
-    /// Its wait chain up to the root, or `None` if it is not waiting.
+    /// The lines that have called its wait, innermost first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    callers: Vec<String>,
+    /// Where its stack shows it to be, if it is in no recorded wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stack: Option<String>,
+    /// Its wait chain up to the root, or `None` if it is in no recorded wait.
     waits: Option<String>,
     root: Option<&'static str>,
     /// For a wait that any task can end: the task that last performed the operation that ends such a wait.
@@ -195,24 +210,40 @@ impl StuckReport {
         let from_slots = live == Some(Evidence::Slots);
         // The slots are stored apart from the events, so problems with the events do not affect them.
         let mut known = if from_slots { Vec::new() } else { problems.to_vec() };
-        let is_cut_off = |problem: &Problem| problem.kind == ProblemKind::CutOff;
         if live.is_some() && trace.count_of(&[Kind::ProcessEnd]) == 0 && !known.iter().any(is_cut_off) {
             known.push(Problem { source: None, kind: ProblemKind::CutOff, offset: None, detail: String::new() });
         }
-        let facts = Facts::new(trace, &known);
+        Self::of(&Facts::new(trace, &known), problems, (at, ns), now, live)
+    }
+
+    /// As [`StuckReport::new`], with facts that may have been computed already.
+    pub(crate) fn of_facts(facts: &Facts<'_>, at: EventId) -> StuckReport {
+        Self::of(facts, facts.problems(), (Some(at), None), &[], None)
+    }
+
+    fn of(
+        facts: &Facts<'_>,
+        problems: &[Problem],
+        (at, ns): (Option<EventId>, Option<u64>),
+        now: &[Option<u64>],
+        live: Option<Evidence>,
+    ) -> StuckReport {
+        let trace = facts.trace();
+        let from_slots = live == Some(Evidence::Slots);
         let last = EventId(trace.len().saturating_sub(1) as u32);
         let at = at.map(|at| at.min(last)).or((!trace.is_empty()).then_some(last));
         let at_end = at == Some(last);
-        let earlier = at.filter(|_| !at_end).map(|at| WaitGraph::at(&facts, at));
+        let earlier = at.filter(|_| !at_end).map(|at| WaitGraph::at(facts, at));
         let graph = earlier.as_ref().unwrap_or_else(|| facts.wait_graph());
         let words = Words(trace);
-        let mut ended = at.map_or_else(Vec::new, |at| Ended::all(&facts, graph, at, ns));
+        let mut ended = at.map_or_else(Vec::new, |at| Ended::all(facts, graph, at, ns));
         let until = Until { last: at.unwrap_or(last), now };
-        let wakers = (!from_slots).then(|| LastWakers::of(&facts, graph, until.last));
-        let fatal = live.map(|_| graph.fatal_hangs(&facts)).unwrap_or_default();
-        let mut hidden = chains::hidden_causes(&facts, graph);
+        let wakers = (!from_slots).then(|| OtherEnds::of(facts, graph, until.last));
+        let fatal = live.map(|_| graph.fatal_hangs(facts)).unwrap_or_default();
+        let mut hidden = chains::hidden_causes(facts, graph);
         let (mut waiting, mut running) = (Vec::new(), Vec::new());
         let dumps = goroutines::dumps(trace, until.last);
+        let stacks = facts.stacks();
         for task in trace.tasks().ids() {
             let stuck = graph.of(task);
             // A task that was never polled has no event of its own yet.
@@ -229,7 +260,9 @@ impl StuckReport {
             if process.is_some_and(Ended::hides_task) {
                 continue;
             }
-            let mut note = note(&facts, graph, task, here, &until, stuck);
+            let mut note = note(facts, graph, task, here, &until, stuck);
+            note.callers = stacks.callers(EventId(note.event)).iter().map(ToString::to_string).collect();
+            note.stack = stacks.of_task(task, until.last).map(|stack| stack.state_at_line() + &stack.called_from());
             if has_ended {
                 note.title.push_str(" (process ended)");
             }
@@ -240,17 +273,17 @@ impl StuckReport {
             note.is_fatal = note.outlook == Outlook::Hung && fatal.contains(&task);
             let sought = stuck.filter(|stuck| matches!(stuck.root, Root::Unknown | Root::Standstill));
             let wait = sought.map(|stuck| stuck.wait);
-            note.last_operation = wait.and_then(|wait| wakers.as_ref()?.in_words(&facts, wait.on, wait.begin));
+            note.last_operation = wait.and_then(|wait| wakers.as_ref()?.in_words(facts, wait.on, wait.begin));
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
         waiting.sort_by_key(|(_, note)| (note.since_ts, note.event));
         // List lock holders first, then the tasks that have been silent longest.
         running.sort_by_key(|note| (note.holds.is_empty(), note.since_ts, note.event));
-        let blocks = blocks(&facts, graph, &waiting, from_slots);
+        let blocks = blocks(facts, graph, &waiting, from_slots);
         let cycles = graph.cycles().iter();
         let cycles = cycles.map(|cycle| cycle.steps.iter().map(|step| words.waiter(&step.wait)).collect()).collect();
-        let filtered = filtered::gaps(&facts, WAITING_KINDS).into_iter().map(|gap| ("filtered", gap.why));
+        let filtered = filtered::gaps(facts, WAITING_KINDS).into_iter().map(|gap| ("filtered", gap.why));
         let problems = super::unexpected_problems(trace, problems)
             .into_iter()
             .filter(|problem| (live.is_none() && dumps.is_empty()) || !is_cut_off(problem));
@@ -260,8 +293,10 @@ impl StuckReport {
         let clock = now.iter().flatten().copied().max().filter(|_| live.is_some());
         let ts = clock.unwrap_or_else(|| at.map_or(0, |at| trace.event(at).ts()));
         let waiting = waiting.into_iter().map(|(_, note)| note).collect();
-        let panics = at.map_or_else(Vec::new, |at| panics::panics(&facts, at));
-        StuckReport { at, ts, waiting, running, cycles, blocks, dumps, ended, panics, problems, live }
+        let panics = at.map_or_else(Vec::new, |at| panics::panics(facts, at));
+        // The slots do not show how long earlier waits took.
+        let overdue = if from_slots { Vec::new() } else { OverdueNote::all(facts, graph) };
+        StuckReport { at, ts, waiting, running, cycles, blocks, overdue, dumps, ended, panics, problems, live }
     }
 
     /// Whether a task is hung, or waits and is not a daemon.
@@ -298,8 +333,9 @@ impl StuckReport {
         };
         self.dumps.iter().try_for_each(|dump| dump.write(&mut pen, width))?;
         if self.dumps.is_empty() || !self.waiting.is_empty() {
-            pen.line(ink, format_args!("{waiting}, {} not waiting, {when}", self.running.len()))?;
+            pen.line(ink, format_args!("{waiting}, {}, {when}", count(self.running.len(), "other")))?;
         }
+        overdue::write(&mut pen, &self.overdue, width)?;
         let places = |tasks: &[usize]| tasks.iter().map(|task| self.waiting[*task].place()).collect::<BTreeSet<_>>();
         let blocks = fold(&self.blocks, |block| (places(&block.cycle_tasks), places(&block.blocked)));
         for &(block, others) in blocks.iter().take(MAX_BLOCKS) {
@@ -324,7 +360,10 @@ impl StuckReport {
         }
         if !self.running.is_empty() {
             pen.end()?;
-            pen.line(Ink::Strong, "not waiting, as far as the trace shows")?;
+            // A slot has no room for a select with many cases.
+            let from_slots = self.live == Some(Evidence::Slots);
+            let or_select = if from_slots { " or in a large select" } else { "" };
+            pen.line(Ink::Strong, format_args!("running, or blocked in untracked code{or_select}"))?;
         }
         for note in self.running.iter().take(MAX_RUNNING) {
             let held: Vec<_> = note.holds.iter().map(|hold| &hold.title[..]).map(str::to_owned).collect();
@@ -340,6 +379,9 @@ impl StuckReport {
                 _ => format!("{}{held}, last seen {seen}{}", note.title, at_line(&note.src)),
             };
             pen.hanging(Ink::Faint, 2, width, &last)?;
+            if let Some(stack) = &note.stack {
+                pen.hanging(Ink::Plain, 6, width, stack)?;
+            }
         }
         more(&mut pen, self.running.len(), MAX_RUNNING)?;
         ended::write(&mut pen, &self.ended, width)?;
@@ -363,7 +405,8 @@ impl StuckReport {
             let note = &self.waiting[*place];
             let daemon = if note.daemon { ", a daemon," } else { "" };
             let hop = format!("{}{daemon} waits {}", note.title, note.hop);
-            let since = format!("{}{}", self.since(note.since_ts, note.for_ns), at_line(&note.src));
+            let callers = called_from(&note.callers);
+            let since = format!("{}{}{callers}", self.since(note.since_ts, note.for_ns), at_line(&note.src));
             let both = format!("{hop}, {since}");
             if both.chars().count() + 2 <= width {
                 pen.hanging(Ink::Plain, 2, width, &both)?;
@@ -418,6 +461,8 @@ impl StuckReport {
             running: Vec<&'r TaskNote>,
             cycles: &'r [Vec<String>],
             #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            overdue: &'r [OverdueNote],
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
             ended: &'r [Ended],
             panics: &'r [PanicNote],
             problems: Vec<ProblemDto<'r>>,
@@ -427,9 +472,16 @@ impl StuckReport {
         let running = self.running.iter().chain(self.goroutines(false)).collect();
         let cycles = &self.cycles[..];
         let (at, ts, panics) = (self.at.map(|at| at.0), self.ts, &self.panics[..]);
-        let ended = &self.ended[..];
-        super::json::write(out, &StuckDto { version: 1, at, ts, waiting, running, cycles, ended, panics, problems })
+        let (ended, overdue) = (&self.ended[..], &self.overdue[..]);
+        super::json::write(
+            out,
+            &StuckDto { version: 1, at, ts, waiting, running, cycles, overdue, ended, panics, problems },
+        )
     }
+}
+
+fn is_cut_off(problem: &Problem) -> bool {
+    problem.kind == ProblemKind::CutOff
 }
 
 fn more(pen: &mut Pen<'_>, all: usize, shown: usize) -> io::Result<()> {
@@ -478,18 +530,8 @@ fn note(
         src: trace.event(hold.acquire).src().map(str::to_owned),
         title: words.lock(facts, hold.lock, event.peer()),
     };
-    let hop = |stuck: &Stuck| {
-        let wait = words.wait(facts, stuck.wait.on, event.peer());
-        let wait = chains::special_wait(facts, graph, &stuck.wait).unwrap_or(&wait);
-        // In a cycle, the next line describes the blocking task with its name and peer.
-        let in_cycle = chains::in_same_cycle(graph, stuck);
-        let name = |event| match trace.event(event).task() {
-            Some(task) if in_cycle => words.tasks(&[task]),
-            _ => words.author(event),
-        };
-        format!("{wait}{}", chains::describe_blockers(stuck, name))
-    };
     TaskNote {
+        id: Some(task),
         task: trace.tasks().id(task).to_string(),
         name: trace.tasks().name(task).into_owned(),
         peer: event.peer().map(peer_id),
@@ -497,6 +539,8 @@ fn note(
         since_ts: event.ts(),
         for_ns: until.since(event),
         src: event.src().map(str::to_owned),
+        callers: Vec::new(),
+        stack: None,
         waits: stuck.map(|_| chains::chain(facts, graph, task)),
         root: stuck.map(|stuck| root(stuck.root)),
         last_operation: None,
@@ -505,7 +549,7 @@ fn note(
         daemon: trace.lifetime(task).daemon,
         count: None,
         title: stuck.map_or_else(|| words.author(here), |stuck| words.waiter(&stuck.wait)),
-        hop: stuck.map(hop).unwrap_or_default(),
+        hop: stuck.map(|stuck| hop(facts, graph, stuck)).unwrap_or_default(),
         cause: stuck.map(|stuck| cause(trace, graph, stuck)).unwrap_or_default(),
         outlook: facts.outlook(graph, task),
         is_fatal: false,
@@ -513,6 +557,21 @@ fn note(
             .end(task)
             .map_or(0, |(last, _)| until.since(trace.event(last.wait.begin)).min(until.since(event))),
     }
+}
+
+/// What a task waits for, and which task could end the wait: ``for lock `a`, held by task 2``.
+pub(crate) fn hop(facts: &Facts<'_>, graph: &WaitGraph, stuck: &Stuck) -> String {
+    let trace = facts.trace();
+    let words = Words(facts.trace());
+    let wait = words.wait(facts, stuck.wait.on, trace.event(stuck.wait.begin).peer());
+    let wait = chains::special_wait(facts, graph, &stuck.wait).unwrap_or(&wait);
+    // In a cycle, the next line describes the blocking task with its name and peer.
+    let in_cycle = chains::in_same_cycle(graph, stuck);
+    let name = |event| match trace.event(event).task() {
+        Some(task) if in_cycle => words.tasks(&[task]),
+        _ => words.author(event),
+    };
+    format!("{wait}{}", chains::describe_blockers(stuck, name))
 }
 
 fn root(root: Root) -> &'static str {

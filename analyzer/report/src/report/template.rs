@@ -43,6 +43,8 @@ pub fn render(msg: &str, args: Option<MapRef<'_>>) -> String {
 
 /// Whether the template `msg` has a placeholder for the value with this `name`.
 pub(crate) fn shows(msg: &str, name: &str) -> bool {
+    // A doubled brace is text.
+    let msg = msg.replace("{{", "");
     ['}', ':'].iter().any(|end| msg.contains(&format!("{{{name}{end}")))
 }
 
@@ -84,7 +86,11 @@ impl Spec {
             place += usize::from(found);
             found
         };
-        let (plus, alternate, zero) = (flag('+'), flag('#'), flag('0'));
+        let plus = flag('+');
+        // Rust accepts a minus in the place of the plus, and ignores it.
+        flag('-');
+        let alternate = flag('#');
+        let zero = flag('0');
         let number = |place: &mut usize| {
             let start = *place;
             while chars.get(*place).is_some_and(char::is_ascii_digit) {
@@ -105,7 +111,9 @@ impl Spec {
         let number = matches!(value, ValueRef::U64(_) | ValueRef::I64(_) | ValueRef::F64(_));
         let (prefix, digits) = self.body(value);
         let length = prefix.chars().count() + digits.chars().count();
-        let missing = self.width.saturating_sub(length);
+        // Rust does not pad a quoted string.
+        let is_quoted = matches!(value, ValueRef::Text(_)) && self.form == '?';
+        let missing = if is_quoted { 0 } else { self.width.saturating_sub(length) };
         if number && self.zero {
             text.push_str(&prefix);
             text.extend(std::iter::repeat_n('0', missing));
@@ -154,11 +162,17 @@ impl Spec {
             };
             return (format!("{}{}", sign(negative), if self.alternate { base } else { "" }), digits);
         }
+        if let ValueRef::F64(number) = value {
+            let magnitude = number.abs();
+            let digits = match self.precision {
+                Some(digits) => format!("{magnitude:.digits$}"),
+                None if self.form == '?' => format!("{magnitude:?}"),
+                None => magnitude.to_string(),
+            };
+            let sign = if number.is_nan() { "" } else { sign(number.is_sign_negative()) };
+            return (sign.to_owned(), digits);
+        }
         match (value, self.precision) {
-            (ValueRef::F64(number), Some(digits)) => {
-                (sign(number.is_sign_negative()).to_owned(), format!("{:.digits$}", number.abs()))
-            }
-            (ValueRef::F64(number), None) if self.form == '?' => (String::new(), format!("{number:?}")),
             (ValueRef::Text(text), None) if self.form == '?' => (String::new(), format!("{text:?}")),
             (ValueRef::Text(text), Some(limit)) => (String::new(), text.chars().take(limit).collect()),
             (other, _) => (String::new(), other.to_string()),

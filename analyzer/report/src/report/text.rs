@@ -29,14 +29,14 @@ const MAX_ROOTS: usize = 20;
 /// The same for the consequences of one root cause.
 const MAX_CONSEQUENCES: usize = 4;
 
-/// What every format says of a [`Group`] that is unrelated. Diagnosis can miss a link, so this does not rule one out.
-pub(crate) const UNRELATED: &str = "also found, with no proven link to the failure";
+/// What stands between a finding and a failure that nothing explains.
+pub const UNLINKED: &str = "with no proven link to it";
 
 /// Which commands follow the findings.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum More {
     All,
-    /// Not those that only show the events around a finding. The caller has better ones.
+    /// Not those that only show the moment of a finding. The caller has better ones.
     Explanations,
 }
 
@@ -133,17 +133,7 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
         parts.extend((number > 0).then(|| count(number, severity.name())));
     }
     let mut line = match groups.first().map(|group| &report.findings[group.shown]) {
-        Some(first) => {
-            let is_only_bug = groups[1..].iter().all(|group| group.depth > 0 || is_side_finding(report, groups, group));
-            let bug = &groups[..=groups[1..].iter().take_while(|group| group.depth > 0).count()];
-            let unknown = if first.is_cause_unknown() { " (cause unknown)" } else { "" };
-            let is_root = is_only_bug && bug.iter().any(|it| is_cause(report, it)) && unknown.is_empty();
-            let label = if is_root { "root cause" } else { "first" };
-            let is_other_error = |it: &&Group| it.is_unrelated && report.findings[it.shown].severity == Severity::Error;
-            let other = groups.iter().find(is_other_error).filter(|_| first.detector == TEST_FAILED);
-            let other = other.map(|it| format!("; also found: {}", named(&report.findings[it.shown])));
-            format!("{}; {label}: {}{unknown}{}", parts.join(", "), named(first), other.unwrap_or_default())
-        }
+        Some(first) => format!("{}; {}", parts.join(", "), lead(report, groups, first)),
         None if report.checked_nothing() => "nothing was checked: no detector can use these events".to_owned(),
         None if report.gaps.iter().any(|gap| gap.kind == GapKind::Ends(Ending::Truncated)) => {
             "no findings up to where the trace is truncated".to_owned()
@@ -169,6 +159,34 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
     line
 }
 
+/// Names the `first` finding. Unless that is the proven cause of every failure, it names a failed test too.
+fn lead(report: &Report, groups: &[Group], first: &FindingNote) -> String {
+    let shown = |group: &Group| &report.findings[group.shown];
+    let (bug, others) = groups.split_at(1 + groups[1..].iter().take_while(|group| group.depth > 0).count());
+    let has_cause = bug.iter().any(|group| is_cause(report, group));
+    let is_only_bug = others.iter().all(|group| group.depth > 0 || is_side_finding(report, groups, group));
+    if has_cause && is_only_bug && !first.is_cause_unknown() {
+        return format!("root cause: {}", named(first));
+    }
+
+    let unknown = if first.is_cause_unknown() { " (cause unknown)" } else { "" };
+    let start = format!("first: {}{unknown}", named(first));
+    let is_failure = |it: &&FindingNote| [TEST_FAILED, TASK_PANICKED].contains(&it.detector);
+    let mut roots = others.iter().filter(|group| group.depth == 0 && !group.precedes_failure).map(shown);
+    let unlinked = if bug[0].precedes_failure {
+        roots.find(is_failure)
+    } else {
+        roots.find(|root| root.detector == TEST_FAILED && first.detector != TEST_FAILED)
+    };
+    // A warning may or may not explain a failure.
+    let suspected = bug.iter().map(shown).find(is_failure).filter(|_| !has_cause && !is_failure(&first));
+    match (suspected, unlinked) {
+        (Some(failure), _) => format!("{start}; it may have led to {}", named(failure)),
+        (None, Some(failure)) => format!("{start}; {UNLINKED}: {}", named(failure)),
+        (None, None) => start,
+    }
+}
+
 fn named(finding: &FindingNote) -> String {
     let at = finding.src().map_or_else(String::new, |src| format!(" at {}", clip(src, 120)));
     format!("{}{at}", finding.detector)
@@ -185,6 +203,7 @@ fn is_side_finding(report: &Report, groups: &[Group], group: &Group) -> bool {
     let fails = |group: &Group| report.findings[group.shown].detector == TEST_FAILED;
     let mut bugs = groups.chunk_by(|_, next| next.depth > 0);
     group.is_unrelated
+        && !group.precedes_failure
         && (report.findings[group.shown].severity != Severity::Error
             || bugs.all(|bug| !bug.iter().any(fails) || bug.iter().any(|it| is_cause(report, it))))
 }
@@ -216,12 +235,8 @@ fn files(pen: &mut Pen<'_>, report: &Report, groups: &[Group], verbose: bool) ->
 
 /// Each root cause with its consequences. Unless `in_full`, a bug of severity info is only counted if there are worse ones.
 fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool, mut aside: &str) -> io::Result<()> {
-    let first = groups.first().map(|group| &report.findings[group.shown]);
-    if first.is_some_and(|finding| finding.blames_no_line() || finding.is_of_service()) {
-        pen.copy(std::mem::take(&mut aside))?;
-    }
     let has_worse = report.worst() != Some(Severity::Info);
-    let (mut hidden, mut is_listing_unrelated) = (0, false);
+    let (mut hidden, mut is_listing_unrelated, mut follows_leading) = (0, false, false);
     for (number, bug) in groups.chunk_by(|_, next| next.depth > 0).enumerate() {
         let is_info = bug.iter().all(|group| report.findings[group.shown].severity == Severity::Info);
         if !in_full && (number >= MAX_ROOTS || is_info && has_worse) {
@@ -229,23 +244,35 @@ fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool,
             continue;
         }
         let is_brief = !in_full && is_side_finding(report, groups, &bug[0]);
-        if bug[0].is_unrelated && !is_listing_unrelated {
+        let is_leading = bug[0].precedes_failure;
+        let missing_link = bug[0].missing_link().filter(|_| !is_leading);
+        if let Some(heading) = missing_link.filter(|_| !is_listing_unrelated) {
             pen.end()?;
             let hint = if is_brief { " (see `check --verbose`)" } else { "" };
-            pen.line(Ink::Faint, format_args!("{UNRELATED}{hint}:"))?;
+            pen.line(Ink::Faint, format_args!("{heading}{hint}:"))?;
+        } else if follows_leading && !is_leading {
+            pen.end()?;
+            pen.line(Ink::Faint, "with no proven link to the above:")?;
         }
-        is_listing_unrelated = bug[0].is_unrelated;
+        is_listing_unrelated = missing_link.is_some();
+        follows_leading = is_leading;
         if is_brief {
             finding::title(pen, report, &bug[0], 0)?;
             hidden += bug.len() - 1;
             continue;
         }
+        // The aside is about the failure, and not about a finding that is only listed before that.
+        let mut own_aside = if is_leading { "" } else { std::mem::take(&mut aside) };
+        let root = &report.findings[bug[0].shown];
+        if root.blames_no_line() || root.is_of_service() {
+            pen.copy(std::mem::take(&mut own_aside))?;
+        }
         pen.end()?;
         finding::title(pen, report, &bug[0], 0)?;
         finding::proof(pen, report, &bug[0], 4, in_full)?;
-        finding::fix(pen, &report.findings[bug[0].shown], 4)?;
+        finding::fix(pen, root, 4)?;
         consequences(pen, report, bug, in_full)?;
-        pen.copy(std::mem::take(&mut aside))?;
+        pen.copy(own_aside)?;
     }
     pen.copy(aside)?;
     if hidden > 0 {
@@ -292,16 +319,19 @@ fn consequences(pen: &mut Pen<'_>, report: &Report, bug: &[Group], in_full: bool
 /// Commands that show more of the first finding.
 fn next_steps(pen: &mut Pen<'_>, report: &Report, groups: &[Group], more: More) -> io::Result<()> {
     let Some(root) = groups.first().map(|group| &report.findings[group.shown]) else { return Ok(()) };
-    if registry::find(root.detector).is_none() {
+    let Some(detector) = registry::find(root.detector) else {
         // `explain` does not know a custom invariant, and the viewer needs its findings file.
         let ([trace], Some(last)) = (&report.traces[..], root.witnesses.last()) else { return Ok(()) };
         return pen
             .line(Ink::Faint, format_args!("more: peerscope log {} --around {}", quoted(&trace.path), last.event));
-    }
+    };
     pen.line(Ink::Faint, format_args!("more: peerscope explain {}", root.detector))?;
-    let ([trace], Some(first)) = (&report.traces[..], root.witnesses.first()) else { return Ok(()) };
-    if more == More::All {
-        pen.line(Ink::Faint, format_args!("      peerscope log {} --around {}", quoted(&trace.path), first.event))?;
+    let ([trace], Some(blamed)) = (&report.traces[..], root.responsible()) else { return Ok(()) };
+    if more == More::All && detector.matches("raft") {
+        pen.line(
+            Ink::Faint,
+            format_args!("      peerscope state {} --at event:{}", quoted(&trace.path), blamed.event),
+        )?;
     }
     if let Some(wait) = root.witnesses.iter().rev().find(|witness| witness.kind.ends_with(".wait")) {
         pen.line(Ink::Faint, format_args!("      peerscope stuck {} --at event:{}", quoted(&trace.path), wait.event))?;
@@ -362,7 +392,6 @@ error [self-deadlock/1] raft.rs:77
 
 not checked: the trace is truncated; later events are unknown (3 detectors)
 more: peerscope explain self-deadlock
-      peerscope log run.jsonl --around 1
       peerscope stuck run.jsonl --at event:3
       peerscope view run.jsonl --at finding:self-deadlock/1
 ";

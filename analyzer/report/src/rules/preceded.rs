@@ -158,5 +158,12 @@ fn senders(trace: &Trace) -> FxHashSet<Option<PeerId>> {
     let edges = trace.follows_from(EventId(0)).map(|(from, to)| (trace.event(from), trace.event(to)));
     let between_peers = edges.filter(|(from, to)| from.peer().zip(to.peer()).is_some_and(|(from, to)| from != to));
     let channels = between_peers.map(|(from, _)| from).filter(|from| from.kind().map(Kind::topic) == Some("chan"));
-    paired.chain(channels).map(Event::peer).collect()
+    let mut senders: FxHashSet<_> = paired.chain(channels).map(Event::peer).collect();
+    // A message that is paired by its content may come from a later send than its edge shows.
+    if !trace.pairs().unordered().is_empty() || trace.pairs().all().iter().any(|pair| pair.has_rivals) {
+        for message in trace.events_with_field(&[Kind::MsgSend, Kind::RpcSend, Kind::RpcReply], "digest") {
+            senders.remove(&message.peer());
+        }
+    }
+    senders
 }

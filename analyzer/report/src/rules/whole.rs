@@ -14,6 +14,11 @@ const MARKS_ALL: &str = "marks_values";
 /// The length in bytes at which Go's recorder used to cut a text, and add three dots.
 const OLD_GO_LIMIT: usize = 8 << 10;
 
+/// Whether a recorder has left out a part of `text`.
+pub(crate) fn has_mark(text: &str) -> bool {
+    MARKS.iter().any(|mark| text.contains(mark))
+}
+
 /// How each file of a trace shortens values.
 pub(super) struct Wholeness(Vec<Recorder>);
 

@@ -179,7 +179,7 @@ impl Summary {
         }
         if let Some(guessed) = self.guessed_messages {
             let messages = peerscope_trace::text::count(guessed.get(), "message");
-            writeln!(out, "\nMessage latency leaves out {messages} with no id and no certain pair")?;
+            writeln!(out, "\nMessage latency leaves out {messages} whose pairs are guesses")?;
         }
         let mut kinds: Vec<_> = self.kinds.iter().collect();
         kinds.sort_by_key(|(_, count)| Reverse(**count));

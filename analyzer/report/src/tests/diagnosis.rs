@@ -48,14 +48,14 @@ fn an_earlier_error_off_the_path_leaves_the_cause_unknown() {
         "one(1) failed to reach agreement",
         &[],
     );
-    assert_eq!(outline(&report), "test-failed -double-vote");
+    assert_eq!(outline(&report), "-double-vote test-failed");
     assert_eq!(report.findings[0].detector, "test-failed");
     let text = text(&report);
     for part in [
-        "(cause unknown)",
-        "entry 1 was not stored on peers 1 and 2",
+        "first: double-vote at raft.go:10; with no proven link to it: test-failed at config.go:9",
+        "cause unknown; entry 1 was not stored on peers 1 and 2",
         "count=0",
-        "also found, with no proven link to the failure",
+        "with no proven link to the above: error [test-failed/1]",
         "2 votes for peer 1 in term 1",
     ] {
         assert!(text.contains(part), "{part}: {text}");
@@ -71,9 +71,12 @@ fn the_headline_names_an_error_that_is_no_proven_cause() {
         {"ts":9,"test":"t","peer":1,"task":3,"kind":"log","service":"install","msg":"install","args":{"index":5}}
         {"ts":10,"test":"t","peer":1,"task":3,"kind":"log","service":"decode","msg":"decode","args":{"target":"kv.data","fields":"KV.data"}}"#;
     let report = check(events, "one(1) failed to reach agreement", &["state-not-restored"]);
-    assert_eq!(outline(&report), "test-failed -double-vote -state-not-restored");
+    assert_eq!(outline(&report), "-double-vote test-failed -state-not-restored");
     let text = text(&report);
-    assert!(text.contains("(cause unknown); also found: ") && !text.contains("which led to"), "{text}");
+    assert!(
+        text.contains("; first: double-vote") && !text.contains("root cause") && !text.contains("which led to"),
+        "{text}"
+    );
     assert!(text.find("[test-failed/1]") < text.find("no proven link to the failure"), "{text}");
 }
 
@@ -82,7 +85,7 @@ fn the_same_error_is_the_cause_of_two_leaders_in_its_term_only() {
     let second = r#"{"ts":5,"test":"t","peer":1,"term":1,"kind":"role","role":"leader"}"#;
     let outline = |why| outline(&check(second, why, &["two-leaders-in-term"]));
     assert_eq!(outline("term 1 has 2 (>1) leaders"), "double-vote >two-leaders-in-term >test-failed");
-    assert_eq!(outline("term 7 has 2 (>1) leaders"), "test-failed -double-vote -two-leaders-in-term");
+    assert_eq!(outline("term 7 has 2 (>1) leaders"), "-double-vote -two-leaders-in-term test-failed");
 }
 
 #[test]
@@ -91,7 +94,7 @@ fn divergence_is_explained_only_at_the_index_that_the_test_names() {
         {"ts":6,"test":"t","peer":1,"term":2,"kind":"apply","index":1,"digest":"b"}"#;
     let outline = |why| outline(&check(applies, why, &["apply-divergence"]));
     assert_eq!(outline("commit index=1 server=1 b != server=0 a"), "apply-divergence >test-failed -double-vote");
-    assert!(outline("commit index=9 server=1 b != server=0 a").starts_with("test-failed -"));
+    assert!(outline("commit index=9 server=1 b != server=0 a").contains(" test-failed -"));
 }
 
 #[test]
@@ -121,7 +124,7 @@ fn a_task_that_outlives_its_peer_does_not_explain_a_wrong_value() {
     let stop = r#"{"ts":6,"test":"t","peer":1,"task":1,"kind":"peer.stop","how":"killed"}"#;
     let events = format!("{}{stop}\n{}", sleep(5), (7..20).map(sleep).collect::<String>());
     let report = check(&events, "duplicate element x in Append result", &["task-outlives-kill"]);
-    assert_eq!(outline(&report), "test-failed -double-vote -task-outlives-kill");
+    assert_eq!(outline(&report), "-double-vote test-failed -task-outlives-kill");
 }
 
 #[test]
@@ -159,7 +162,7 @@ fn a_wrong_get_state_explains_two_leaders() {
     };
     assert_eq!(outline(&returns(0, 2)), "invalid-step >test-failed -double-vote");
     assert!(text(&returns(0, 2)).contains("GetState of peer 0 returns (2, true), but peer 0 is a follower in term 2"));
-    assert_eq!(outline(&returns(0, 1)), "test-failed -double-vote", "it did lead term 1");
+    assert_eq!(outline(&returns(0, 1)), "-double-vote test-failed", "it did lead term 1");
 }
 
 #[test]
@@ -176,12 +179,12 @@ fn a_wrong_request_is_no_proven_cause_of_an_exit_over_its_reply() {
         {"ts":12,"test":"t","peer":3,"task":2,"kind":"log","topic":"panic","msg":"bad ack","status":1}
         {"ts":13,"test":"t","peer":3,"task":2,"kind":"task.end","how":"panic: bad ack"}"#;
     let report = check(events, "", &["task-panicked", "invalid-step"]);
-    assert_eq!(outline(&report), "task-panicked >test-failed -invalid-step -double-vote");
+    assert_eq!(outline(&report), "-invalid-step task-panicked >test-failed -double-vote");
     assert!(text(&report).contains("sends entries up to index 2, but its own log ends at index 1"));
 }
 
 #[test]
-fn a_wrong_step_whose_reply_ends_in_a_panic_is_the_first_other_error() {
+fn a_wrong_step_whose_reply_ends_in_a_panic_comes_before_that_panic() {
     let outline = |rpc: u32| {
         let events = format!(
             r#"{{"ts":5,"test":"t","peer":1,"task":3,"term":0,"kind":"peer.start","how":"fresh"}}
@@ -196,7 +199,7 @@ fn a_wrong_step_whose_reply_ends_in_a_panic_is_the_first_other_error() {
         );
         outline(&check(&events, "", &["task-panicked", "commit-beyond-log"]))
     };
-    assert_eq!(outline(1), "task-panicked >test-failed -commit-beyond-log -double-vote");
+    assert_eq!(outline(1), "-commit-beyond-log task-panicked >test-failed -double-vote");
     assert_eq!(outline(2), "task-panicked >test-failed -double-vote -commit-beyond-log");
 }
 
@@ -252,4 +255,19 @@ fn a_panic_in_a_rust_lab_explains_a_lack_of_progress_if_its_peer_stops() {
     assert!(is_cause("", "one(1) failed to reach agreement"));
     assert!(!is_cause(commit, "one(1) failed to reach agreement"));
     assert!(!is_cause("", "commit index=1 server=1 b != server=0 a"));
+}
+
+#[test]
+fn a_rule_of_another_test_leads_but_one_that_is_broken_after_the_failure_does_not() {
+    let outline = |voters_test: &str| {
+        let trace = trace_from_jsonl(&format!(
+            r#"{{"ts":1,"test":"t","task":1,"kind":"test.begin","name":"t"}}
+            {{"ts":2,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"no","src":"a_test.go:9"}}
+            {{"ts":3,"test":"{voters_test}","peer":2,"term":1,"kind":"vote","for":0,"src":"raft.go:10"}}
+            {{"ts":4,"test":"{voters_test}","peer":2,"term":1,"kind":"vote","for":1,"src":"raft.go:10"}}"#
+        ));
+        outline(&report::check(&trace, &[], &Options::default()))
+    };
+    assert_eq!(outline("other"), "double-vote test-failed");
+    assert_eq!(outline("t"), "test-failed -double-vote");
 }

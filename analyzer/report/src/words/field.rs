@@ -11,7 +11,7 @@ use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, Trace};
 
 use super::names;
-use crate::plumbing::{is_lock_order_field, is_search_field};
+use crate::plumbing::{is_recorder_field, is_search_field};
 
 /// The fields whose entries count as fields themselves.
 const MAPS: [&str; 5] = ["args", "request", "reply", "values", "fields"];
@@ -224,7 +224,7 @@ pub(crate) fn all(event: Event<'_>, standard: bool) -> Vec<(&str, Scalar<'_>)> {
         }
     }
     fields.retain(|(name, _)| {
-        let is_ours = is_search_field(event, name) || is_lock_order_field(event, name);
+        let is_ours = is_search_field(event, name) || is_recorder_field(event, name);
         is_name(name) && !is_ours && !matches!(*name, "via" | "constants" | "protocol")
     });
     fields.into_iter().map(|(name, value)| (name, Scalar::of(value))).collect()

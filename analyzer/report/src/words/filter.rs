@@ -62,7 +62,7 @@ impl Query {
     }
 
     /// Whether it asks for events of a kind or a topic.
-    pub(crate) fn names_events(&self) -> bool {
+    pub fn names_events(&self) -> bool {
         let names = |word: &Word| matches!(word.condition, Condition::Key(Key::Kind | Key::Topic, _));
         self.words.iter().any(|word| names(word) && !word.is_negated)
     }

@@ -104,7 +104,7 @@ pub fn short_task(trace: &Trace, task: TaskId) -> String {
 }
 
 /// The name that the task was given; `None` if it is known only by a number.
-fn own_name(trace: &Trace, task: TaskId) -> Option<String> {
+pub(crate) fn own_name(trace: &Trace, task: TaskId) -> Option<String> {
     let own = trace.tasks().name(task);
     match trace.tasks().id(task) {
         Id::Text(_) => Some(name(&own)),

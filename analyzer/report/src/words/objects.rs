@@ -5,6 +5,7 @@
 
 use std::hash::Hash;
 
+use peerscope_detect::describe::creates_channel;
 use peerscope_format::value::{Id, ValueRef};
 use peerscope_format::vocabulary::Body;
 use peerscope_trace::model::{ChannelId, ConditionId, Dense, Event, GroupId, Labeled, SemaphoreId, SourceId, Table};
@@ -69,6 +70,7 @@ fn condition(event: Event<'_>) -> Option<String> {
 fn channel(event: Event<'_>) -> Option<String> {
     let named = |id| object::<ChannelId>(event, "channel", id);
     Some(match event.body() {
+        Body::ChanNew(body) if !creates_channel(event) => format!("first uses {}", named(body.chan)),
         Body::ChanNew(body) => {
             let buffering = match body.capacity {
                 None => String::new(),
@@ -150,8 +152,20 @@ fn scheduling(event: Event<'_>) -> Option<String> {
             Some(_) => format!("is woken by {}", named_task(event, body.by)),
             None => "is woken".into(),
         },
+        Body::SpanEnter(_) if let Some(call) = event.field("call").filter(|_| is_of_tester(event)) => {
+            format!("the test calls {}", name(call))
+        }
+        Body::SpanExit(body) if is_of_tester(event) => {
+            let result = event.field::<i64>("result").map(|result| format!(" {result}"));
+            format!("{}() returns{}", name(body.name?), result.unwrap_or_default())
+        }
         Body::SpanEnter(body) => format!("enters span {}", name(body.name?)),
         Body::SpanExit(body) => format!("leaves span {}", name(body.name?)),
         _ => return None,
     })
+}
+
+/// Whether a span is a step of a lab's tester, such as `one`.
+fn is_of_tester(span: Event<'_>) -> bool {
+    span.topic() == Some("tester")
 }

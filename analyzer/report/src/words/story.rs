@@ -9,6 +9,7 @@ mod bars;
 mod excerpt;
 mod lanes;
 mod links;
+mod losses;
 mod protocol;
 mod select;
 #[cfg(test)]
@@ -26,10 +27,12 @@ pub(crate) use self::lanes::{Lanes, Owner};
 use self::select::Selection;
 pub(crate) use self::select::witnesses;
 
+use super::answers::Answers;
+use super::message::roughly;
 use crate::plumbing::Plumbing;
+use crate::report::Report;
 use crate::report::provenance::StepId;
 use crate::report::twin::Cause;
-use crate::report::{Report, duration};
 
 /// A gap between two steps is labelled if it is this long, or at least the minimum and a tenth of the story.
 const LONG_GAP_NS: u64 = 100_000_000;
@@ -62,6 +65,8 @@ pub struct Step {
     pub text: String,
     /// The fields of a message, or nothing.
     pub fields: String,
+    /// How its message was lost, and why.
+    pub loss: Option<String>,
     /// "file:line".
     pub src: Option<String>,
     /// What separates it from the step before, such as "346 ms later".
@@ -129,6 +134,8 @@ pub enum ArrowKind {
     Blocked,
     /// A message without an id, whose send is a guess.
     Guess,
+    /// A request, reply or message that never reaches the lane of its head.
+    Lost,
 }
 
 /// A state that lasts for some steps.
@@ -173,19 +180,23 @@ pub struct Stories<'a, 't> {
     facts: &'a Facts<'t>,
     pub(crate) plumbing: Plumbing,
     pub(crate) bands: Bands<'a>,
+    answers: Answers<'a, 't>,
 }
 
 impl<'a, 't> Stories<'a, 't> {
     /// Reads the roles and faults of the run.
     pub fn new(facts: &'a Facts<'t>) -> Self {
-        Stories { facts, plumbing: Plumbing::of(facts.trace()), bands: Bands::new(facts) }
+        let answers = Answers::new(facts, facts.trace().is_simulated());
+        Stories { facts, plumbing: Plumbing::of(facts.trace()), bands: Bands::new(facts), answers }
     }
 
     /// Returns the story of the finding at `index` in the run's `report`, unless it has no witnesses. `cause` is what a
     /// search has found out about the run.
     pub fn of_finding(&self, report: &Report, index: usize, cause: Option<&Cause>) -> Option<Story> {
         let finding = report.findings.get(index)?;
-        Some(self.arrange(Selection::of_finding(self, report, finding, cause)?, report.simulated))
+        let mut selection = Selection::of_finding(self, report, finding, cause)?;
+        selection.add_unreachable_peers();
+        Some(self.arrange(selection, report.simulated))
     }
 
     /// Gives the witnesses of the report's first bug the steps that lead up to them, for the text report.
@@ -219,9 +230,10 @@ impl<'a, 't> Stories<'a, 't> {
                 step.gap.get_or_insert(format!("{} later", roughly(gap)));
             }
         }
-        let arrows = arrows::connect(self.facts, &lanes, &mut steps);
+        let mut arrows = arrows::connect(self.facts, &lanes, &mut steps);
+        arrows.extend(losses::mark(self, &lanes, &mut steps));
         let bars = bars::of(self, &lanes, &steps);
-        Story { headings: lanes.headings(trace, &steps), steps, arrows, bars, lanes }
+        Story { headings: lanes.headings(self.facts, &steps), steps, arrows, bars, lanes }
     }
 }
 
@@ -244,9 +256,12 @@ impl Step {
         self.statement
     }
 
-    /// Returns its text with its fields.
+    /// Returns its text with its fields and its loss.
     pub fn sentence(&self) -> String {
-        if self.fields.is_empty() { self.text.clone() } else { format!("{} ({})", self.text, self.fields) }
+        let mut sentence = self.text.clone();
+        sentence.extend((!self.fields.is_empty()).then(|| format!(" ({})", self.fields)));
+        sentence.extend(self.loss.as_ref().map(|loss| format!(": {loss}")));
+        sentence
     }
 }
 
@@ -255,9 +270,4 @@ pub fn sentence(facts: &Facts<'_>, event: Event<'_>) -> String {
     let text = text::sentence(facts, event, Lanes::new(true, &[]).owner(event));
     let fields = text::fields(event);
     if fields.is_empty() { text } else { format!("{text} ({fields})") }
-}
-
-/// Formats a duration with three significant digits.
-fn roughly(ns: u64) -> String {
-    duration::format(ns - ns % 10_u64.pow(ns.max(1).ilog10().saturating_sub(2)))
 }

@@ -98,6 +98,7 @@ func (p *plannedRuns) checkPauses(t *testing.T) {
 			t.Errorf("%s: expected %s, got %s", effect, want, out)
 		}
 		expectEvents(t, events, 1, traceEvent{"kind": "fault"})
+		expectEvents(t, events, 1, traceEvent{"topic": "clock", "read": "true"})
 		expectEvents(t, events, 1, traceEvent{"what": effect, "src": turn, "point": "sync", "for": "2000000000", "rule": "1", "nth": "3", "own": "true", "place": ""})
 	}
 	if out, _ := p.run(1, "Busy", "effect=pause for=2000000000 at="+p.line("took :=")); !strings.HasPrefix(out, "late: true") {

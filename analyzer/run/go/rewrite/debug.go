@@ -22,7 +22,7 @@ var (
 
 	topicWord = regexp.MustCompile(`(?i)topic|tag|categ|module|component|subsystem|kind`)
 	levelWord = regexp.MustCompile(`(?i)level|lvl|severity|verbos`)
-	// Any other string with a type of its own is a topic.
+	// Any other string is a topic if it has a type of its own, or is always a constant.
 	otherWord = regexp.MustCompile(`(?i)role|state|status|colou?r|id\b`)
 )
 
@@ -111,11 +111,12 @@ func (in *instrumenter) debugLabels(f *types.Func) (topic, level string) {
 		names := param.Name() + " " + bareName(param.Type())
 		isString := basic.Info()&types.IsString != 0
 		hasOwnType := unalias(param.Type()) != types.Type(basic)
+		isEnumerated := isString && (hasOwnType || in.getsOnlyConstants(f, i))
 		var label *string
 		switch {
 		case levelWord.MatchString(names):
 			label = &level
-		case topicWord.MatchString(names), isString && hasOwnType && !otherWord.MatchString(names):
+		case topicWord.MatchString(names), isEnumerated && !otherWord.MatchString(names):
 			label = &topic
 		}
 		switch {
@@ -129,6 +130,29 @@ func (in *instrumenter) debugLabels(f *types.Func) (topic, level string) {
 	return topic, level
 }
 
+// argumentsAt returns what the package's calls of a function pass for one parameter.
+func (in *instrumenter) argumentsAt(f *types.Func, position int) (arguments []ast.Expr) {
+	for _, file := range in.pkg.Files {
+		ast.Inspect(file.AST, func(node ast.Node) bool {
+			if call, ok := node.(*ast.CallExpr); ok && in.callee(call) == f && position < len(call.Args) {
+				arguments = append(arguments, call.Args[position])
+			}
+			return true
+		})
+	}
+	return arguments
+}
+
+func (in *instrumenter) getsOnlyConstants(f *types.Func, position int) bool {
+	arguments := in.argumentsAt(f, position)
+	for _, argument := range arguments {
+		if in.pkg.Info.Types[argument].Value == nil {
+			return false
+		}
+	}
+	return len(arguments) > 0
+}
+
 // nameOfConstant returns an expression for the name of the constant that an integer parameter holds.
 func (in *instrumenter) nameOfConstant(f *types.Func, position int) string {
 	param := f.Type().(*types.Signature).Params().At(position)
@@ -139,13 +163,8 @@ func (in *instrumenter) nameOfConstant(f *types.Func, position int) string {
 		}
 	}
 	// The calls come first, because a constant such as `currentLevel` repeats the value of another.
-	for _, file := range in.pkg.Files {
-		ast.Inspect(file.AST, func(node ast.Node) bool {
-			if call, ok := node.(*ast.CallExpr); ok && in.callee(call) == f && position < len(call.Args) {
-				add(in.callee(&ast.CallExpr{Fun: call.Args[position]}))
-			}
-			return true
-		})
+	for _, argument := range in.argumentsAt(f, position) {
+		add(in.callee(&ast.CallExpr{Fun: argument}))
 	}
 	if named, ok := unalias(param.Type()).(*types.Named); ok {
 		scope := named.Obj().Pkg().Scope()
@@ -163,12 +182,29 @@ func (in *instrumenter) nameOfConstant(f *types.Func, position int) string {
 	return fmt.Sprintf(`func() string { switch %s { %s }; return "" }()`, param.Name(), strings.Join(cases, " "))
 }
 
-// isDebugPrint reports whether f is a function of package fmt that prints, inside a debug function.
-func (in *instrumenter) isDebugPrint(f *types.Func) bool {
-	return in.printsDebugLine && f.Pkg().Path() == "fmt" && listed("Print Printf Println Fprint Fprintf Fprintln", f.Name())
+// tracesPrint reports whether this use of a function of package fmt prints a line of the program.
+func (in *instrumenter) tracesPrint(function ast.Expr, name string) bool {
+	switch {
+	case in.pkg.Quiet:
+		return false
+	case listed("Fprint Fprintf Fprintln", name):
+		// Anywhere else, a file has the program's data. A debug function may keep its lines in one.
+		return in.printsDebugLine || in.isCalledWithStandardStream(function)
+	}
+	return listed("Print Printf Println", name)
 }
 
-// logSite returns the site of a call of package log. Fatal is a line of its own, even in a debug function.
+// isCalledWithStandardStream reports whether the function's first argument is os.Stdout or os.Stderr.
+func (in *instrumenter) isCalledWithStandardStream(function ast.Expr) bool {
+	call, isCall := in.stack[len(in.stack)-1].(*ast.CallExpr)
+	if !isCall || call.Fun != function {
+		return false
+	}
+	stream, isVariable := in.callee(&ast.CallExpr{Fun: call.Args[0]}).(*types.Var)
+	return isVariable && stream.Pkg().Path() == "os" && listed("Stdout Stderr", stream.Name())
+}
+
+// logSite returns the site of a call of package log or fmt. Fatal is a line of its own, even in a debug function.
 func (in *instrumenter) logSite(e ast.Expr, name string) string {
 	if in.printsDebugLine && !strings.HasPrefix(name, "Fatal") {
 		return "_ps.InDebug"

@@ -48,6 +48,20 @@ func TestLinesOfDebugFunctions(t *testing.T) {
 	}
 }
 
+func TestEachPrintedLineIsAnEvent(t *testing.T) {
+	f := &fixture{dir: "testdata/debuglines"}
+	out, events := binaryOf(t, f.dir, options{simulated: true})("PEERSCOPE_SEED=1", "-test.run=Prints")
+	if !strings.Contains(out, "two\n\nlines\n0 1 joined\n") {
+		t.Errorf("the output has changed:\n%s", out)
+	}
+	for message, source := range map[string]string{"two": `"two`, "lines": `"two`, "0 1 joined": `"joined`, "red": "31mred"} {
+		expectEvents(t, events, 1, traceEvent{"msg": message, "topic": "printed", "src": f.lineOf("lines_test.go", source)})
+	}
+	expectEvents(t, events, 1, traceEvent{"msg": "[w3] works"})
+	expectEvents(t, events, 1, traceEvent{"msg": "silent", "topic": "VOTE"})
+	expectEvents(t, events, 6, traceEvent{"kind": "log"})
+}
+
 func TestValuesOfASilentLineAreNoRace(t *testing.T) {
 	skipIfShort(t)
 	out, events := binaryOf(t, "testdata/debuglines", options{simulated: true}, "-race")("PEERSCOPE_SEED=1 PEERSCOPE_LOG_VALUES=1", "-test.run=Unguarded")

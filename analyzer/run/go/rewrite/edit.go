@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"sort"
 	"strings"
+	"unicode"
 )
 
 // Package is a type-checked package with its in-package test files.
@@ -190,9 +191,19 @@ func (f *File) apply(done, end int) ([]byte, error) {
 			return nil, fmt.Errorf("%s: overlapping edits", f.Src0(f.tokens.Pos(e.from)))
 		}
 		out.Write(f.Src[done:e.from])
+		// Go needs no space after a keyword in `if(x)` or `return-x`, but it does before an inserted name.
+		if e.text != "" && endsInKeyword(out.Bytes()) {
+			out.WriteByte(' ')
+		}
 		out.WriteString(e.text)
 		done = e.to
 	}
 	out.Write(f.Src[done:end])
 	return out.Bytes(), nil
+}
+
+func endsInKeyword(source []byte) bool {
+	isInName := func(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
+	lastWord := source[len(bytes.TrimRightFunc(source, isInName)):]
+	return token.IsKeyword(string(lastWord))
 }

@@ -296,8 +296,8 @@ func (in *instrumenter) libraryFunction(e ast.Expr, ident *ast.Ident) {
 	case path == "time" && !in.pkg.Quiet && listed("Sleep After Tick NewTimer NewTicker", f.Name()):
 	case path == "log" && in.tracesLog(f.Name()):
 		receiver = in.logSite(e, f.Name()) + ".DefaultLogger()" + in.outputDirectly(e, f.Name())
-	case in.isDebugPrint(f):
-		receiver = "(_ps.DebugPrinter{})"
+	case path == "fmt" && in.tracesPrint(e, f.Name()):
+		receiver = in.logSite(e, f.Name()) + ".Printer()"
 	default:
 		return
 	}

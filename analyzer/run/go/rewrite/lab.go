@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/types"
 	"path/filepath"
+	"strconv"
 	"strings"
 )
 
@@ -367,7 +368,21 @@ func instrumentTester(p *Package, fn *labFunc) {
 		fn.prepend("_ps.TesterPartition(%s, %s)", group, args)
 	case name == "connectall" && fn.owner() != "Clnt":
 		fn.prepend("_ps.TesterHeal(%s)", group)
+	case listed(testerSteps, fn.Name.Name) && listed("config Test", fn.owner()):
+		instrumentStep(fn)
 	}
+}
+
+// testerSteps are the methods with which a test waits for the cluster, or checks it.
+const testerSteps = "one wait checkOneLeader checkNoLeader checkTerms checkNoAgreement"
+
+func instrumentStep(fn *labFunc) {
+	result := "nil"
+	if results := fn.sig.Results(); results.Len() == 1 && types.Identical(results.At(0).Type(), types.Typ[types.Int]) {
+		result = "&" + fn.results()[0]
+	}
+	args := append([]string{strconv.Quote(fn.Name.Name)}, fn.params("")...)
+	fn.prepend("defer _ps.BeginStep(%s).End(%s)", strings.Join(args, ", "), result)
 }
 
 // instrumentBoot starts an incarnation in functions such as Make and StartKVServer.

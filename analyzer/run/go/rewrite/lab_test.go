@@ -454,6 +454,14 @@ func TestLabEvents(t *testing.T) {
 
 	expectEvents(t, run("Fatalf"), 1, traceEvent{"kind": "test.end", "why": "2 leaders", "src": f.lineOf("raft/raft_test.go", "%d leaders")})
 
+	calls := run("TesterCalls")
+	line := f.lineOf("raft/raft_test.go", "one(101")
+	expectEvents(t, calls, 1, traceEvent{"kind": "span.enter", "topic": "tester", "call": "one(101, 3, true)", "src": line})
+	expectEvents(t, calls, 1, traceEvent{"kind": "span.exit", "name": "one", "result": "7"})
+	// A step that ends its test has no end.
+	expectEvents(t, calls, 1, traceEvent{"kind": "span.enter", "call": "checkNoLeader(…)"})
+	expectEvents(t, calls, 1, traceEvent{"kind": "span.exit"})
+
 	// Each group is a cluster, even if its servers have random names.
 	groups := run("Groups")
 	for _, cluster := range []string{"TestGroups/100", "TestGroups/ctlr-1", "TestGroups/ctlr-2"} {

@@ -39,6 +39,8 @@ const termPattern = `\.(cur\w*)?term$`
 
 var idPatterns = []string{`^rf\.(me|id|self|(my|self|local|node|server|peer)id)$`, `^rf\.(conf|config|cfg|opts|options)\.(local|node)?id$`}
 
+var memberPatterns = []string{`^rf\.((conf|config|cfg|opts|options)\.)?(peer|member|node|server|voter|other)(id)?s$`, `^rf\.cluster$`}
+
 // findRaftType returns the configured type, or else the inferred one.
 func findRaftType(p *Package) *types.TypeName {
 	if name := p.Map["type"]; name != "" {
@@ -140,8 +142,9 @@ func instrumentNode(p *Package) {
 			missing = append(missing, "`"+key+"`")
 		}
 	}
-	if p.inNodes && missing != nil && m.keys["term"] != nil && m.keys["role"] != nil && m.keys["leader"] != nil {
-		m.needsNodes = fmt.Sprintf("Raft's rules outside scenarios, because %s has no %s; name that under [go] in peerscope.toml", declared.Name(), strings.Join(missing, ", "))
+	hasRoles := m.keys["term"] != nil && m.keys["role"] != nil && m.keys["leader"] != nil
+	if missing != nil && hasRoles && (p.inNodes || m.listsMembersWithoutIDs()) {
+		m.needsNodes = fmt.Sprintf("Raft's rules in tests other than scenarios, because %s has no usable %s; name that under [go] in peerscope.toml", declared.Name(), strings.Join(missing, ", "))
 		missing = nil
 	}
 	switch {
@@ -187,8 +190,13 @@ func (m *stateMapping) inferIdentity(fields []*binding) {
 			constant = append(constant, b)
 		}
 	}
-	m.bind("members", constant, func(t types.Type) bool { return m.memberLoop(t) != "" },
-		`^rf\.((conf|config|cfg|opts|options)\.)?(peer|member|node|server|voter|other)(id)?s$`, `^rf\.cluster$`)
+	m.bind("members", constant, func(t types.Type) bool { return m.memberLoop(t) != "" }, memberPatterns...)
+}
+
+// listsMembersWithoutIDs reports whether a Raft that has an id knows its members in another way, such as by address.
+func (m *stateMapping) listsMembersWithoutIDs() bool {
+	patterns := concat(memberPatterns, []string{`\.(peer|member|node|server|cluster)(addr|address|url)(s|es)$`})
+	return m.keys["id"] != nil && m.p.Map["members"] == "" && bestMatch(ownFields(m.raft), anyType, patterns...) != nil
 }
 
 // memberLoop returns the variables of a range statement over a list of members, or "" if t is not one.

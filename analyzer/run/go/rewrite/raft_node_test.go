@@ -112,3 +112,32 @@ func TestRaftThatIsOutOfReach(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestProgramIsAPeerIfItsMembersAreAddresses(t *testing.T) {
+	f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
+		"go.mod": "module m\ngo 1.22\n",
+		"m.go": `package main
+import "sync"
+const (Follower = iota; Candidate; Leader)
+type Node struct {
+	mu sync.Mutex
+	id, state, currentTerm, votedFor int
+	peers []string
+}
+func New(id int, peers []string) *Node { n := &Node{id: id, peers: peers}; return n }
+func (n *Node) campaign() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.currentTerm++
+	n.votedFor = n.id
+	n.state = Candidate
+}
+func (n *Node) win() { n.mu.Lock(); n.state = Leader; n.mu.Unlock() }
+func main() { n := New(2, []string{"a:1", "b:1"}); n.campaign(); n.win() }`,
+	}))
+	_, events := f.trace("run", ".")
+	expectGaps(t, events, "`log` was not found", "`commit` was not found", "Raft's votes, because the ids of the members are unknown")
+	expectEvents(t, events, 1, traceEvent{"context": "//2", "kind": "peer.start"})
+	expectEvents(t, events, 1, traceEvent{"context": "//2", "kind": "role", "role": "leader"})
+	expectEvents(t, events, 0, traceEvent{"kind": "vote"})
+}

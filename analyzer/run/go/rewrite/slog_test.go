@@ -46,6 +46,7 @@ func TestSlogLinesPassAnyHandlerOnce(t *testing.T) {
 		`"default"`:       {"topic": "own"},
 		`"given out"`:     {"topic": "own"},
 		`Handle(ctx, two`: {"msg": "fanned out"},
+		`DeepEqual(two`:   {"msg": "true", "topic": "printed"},
 	}
 	for code, line := range lines {
 		line["src"] = f.lineOf("main.go", code)

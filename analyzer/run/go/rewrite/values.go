@@ -31,12 +31,13 @@ type statement struct {
 	IsDeclaration bool    `json:"declaration,omitempty"`
 	Guards        []guard `json:"guards,omitempty"` // From the outermost.
 	// The condition, the results of a return, the values that it sends, or a call that is the whole statement.
-	Flows   []*flow  `json:"flows,omitempty"`
-	Calls   []*flow  `json:"calls,omitempty"`
-	Targets []string `json:"targets,omitempty"` // What it can change.
-	Awaits  []string `json:"awaits,omitempty"`  // The targets of the sends that it can receive.
-	Loop    int      `json:"loop,omitempty"`    // Of a round, the statement that begins its loop.
-	Exits   []int    `json:"exits,omitempty"`   // Of a round, the statements that leave its loop.
+	Flows    []*flow  `json:"flows,omitempty"`
+	Calls    []*flow  `json:"calls,omitempty"`
+	Channels []*flow  `json:"channels,omitempty"` // Those that it sends on or receives from.
+	Targets  []string `json:"targets,omitempty"`  // What it can change.
+	Awaits   []string `json:"awaits,omitempty"`   // The targets of the sends that it can receive.
+	Loop     int      `json:"loop,omitempty"`     // Of a round, the statement that begins its loop.
+	Exits    []int    `json:"exits,omitempty"`    // Of a round, the statements that leave its loop.
 	// Of a case with conditions, their operands, and the first operand in them. The step of its switch evaluates them.
 	Tests  []int `json:"tests,omitempty"`
 	Tested int   `json:"tested,omitempty"`

@@ -196,6 +196,7 @@ func (d *detailer) simple(node ast.Stmt) (definitions []string) {
 		if t, ok := d.coreType(n.Chan).(*types.Chan); ok {
 			s.Targets = append(s.Targets, channelTarget(t))
 		}
+		s.Channels = append(s.Channels, d.expression(n.Chan))
 		s.Flows = append(s.Flows, d.expression(n.Value))
 	case *ast.ExprStmt:
 		if call, ok := stripParens(n.X).(*ast.CallExpr); ok {
@@ -467,7 +468,10 @@ func (d *detailer) await(receive *ast.UnaryExpr) {
 	// As in <-time.After(d), its arguments can decide how long the wait is.
 	if call, ok := stripParens(receive.X).(*ast.CallExpr); ok {
 		d.call(call)
+		return
 	}
+	channel := d.expression(receive.X)
+	d.current.Channels = append(d.current.Channels, channel)
 }
 
 func (d *detailer) unary(n *ast.UnaryExpr) *flow {

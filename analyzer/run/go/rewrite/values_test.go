@@ -119,3 +119,44 @@ func TestValuesOfABusyWaitAreRecordedOnlyAFewTimes(t *testing.T) {
 		t.Errorf("the log has %d records", count)
 	}
 }
+
+// The source is written here, because gofmt would add the spaces that it lacks.
+func TestValuesCoverKeywordsWithoutASpaceAndChannels(t *testing.T) {
+	const source = `package packed
+func If(n int) int { if(n > 9) { return-n }; return(n) }
+func Not(ok bool) bool { if!ok { return!ok }; return ok }
+func For(n int) { for(n > 0) { n-- } }
+func Switch(n int) { switch(n) { case(n + 1): }; switch { case(n > 1): } }
+func Range(all []int) { for range(all) {} }
+func Pointer(p *int) int { return*p }
+func Send(all map[int]chan int) { ch := all[0]; ch <- 1 }
+func Receive(ch chan int) int { return<-ch }
+func Select(in, out chan int) { select { case<-in: case(out) <- 1: } }
+`
+	dir, out := t.TempDir(), t.TempDir()
+	for name, text := range map[string]string{"go.mod": "module packed\n\ngo 1.22\n", "packed.go": source} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, _, err := prepare(dir, dir, out, "../rt", options{simulated: true, detailed: true}); err != nil {
+		t.Fatal(err)
+	}
+	var table statementTable
+	text, _ := os.ReadFile(filepath.Join(out, "statements.json"))
+	if err := json.Unmarshal(text, &table); err != nil {
+		t.Fatal(err)
+	}
+	var recorded []string
+	for _, s := range table.Statements {
+		if s.Kind == "enter" {
+			recorded = append(recorded, s.Function)
+		}
+		for _, channel := range s.Channels {
+			recorded = append(recorded, table.Operands[channel.Operand-1].Text)
+		}
+	}
+	if got := strings.Join(recorded, " "); got != "If Not For Switch Range Pointer Send ch Receive ch Select in out" {
+		t.Errorf("the recorded functions and channels are %s", got)
+	}
+}

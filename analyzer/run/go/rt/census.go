@@ -80,6 +80,7 @@ func takeCensuses() {
 		}
 		writeCensus(now(), uint64(untracked+pendingCallbacks()))
 		rec.Unlock()
+		takeStacks()
 		proveIfDue()
 	}
 }

@@ -22,7 +22,7 @@
 //
 //	The trace             record, encode, file, claim*, limit, shorten, lean, boot*, unattended
 //	Hiding from -race     hidden, visible, race, norace
-//	Goroutines and tests  task, getg_*, testing, examples, selection, census, leaks
+//	Goroutines and tests  task, getg_*, testing, examples, selection, census, leaks, stacks*
 //	Synchronization       object, weak, noweak, lock*, channel, pairing, sync, pool, time, deadlines
 //	Log lines             log*, slog*, echoes
 //	Secrets               redaction, secrets*

@@ -134,6 +134,7 @@ func onClock(use runtime.PeerscopeClockUse) {
 		site.interrupt(beforeSync, afterSleep)
 	} else {
 		site.interrupt(beforeSync, beforeClock)
+		noteReading()
 	}
 }
 

@@ -54,11 +54,12 @@ func (net *labNet) countRequest(g *G, call *RPC, to *labServer) {
 	}
 	why := fmt.Sprintf("stopped as a livelock: the clerks sent %d requests in %v and did not complete an operation", r.requests, livelockTime)
 	var site *Site
+	cause := causeLivelock
 	if r.toRemoved >= livelockRequests {
-		site = call.site
+		cause, site = causeRemovedGroup, call.site
 		why = fmt.Sprintf("stopped as a livelock: %s is still sent to group %s, which has left and shut down", call.method, to.group)
 	}
-	test.exitTest(site, why)
+	test.exitTest(cause, site, why)
 }
 
 // checkClients ends the process if the test has waited too long for a client whose operations complete, as one does that
@@ -72,14 +73,15 @@ func (r *retries) checkClients(g *G) {
 	if r.testRanAt == 0 || g.test.ended || test.wakeAt != 0 || len(test.waits) == 0 || labTaskOf(test).inClerk {
 		r.testRanAt = now()
 	} else if time.Duration(now()-r.testRanAt) >= testLimit {
-		test.exitTest(nil, fmt.Sprintf("stopped as a livelock: a client did not complete its work in %v, the limit for a whole test", testLimit))
+		test.exitTest(causeLivelock, nil, fmt.Sprintf("stopped as a livelock: a client did not complete its work in %v, the limit for a whole test", testLimit))
 	}
 	rec.Unlock()
 }
 
 // exitTest fails the test that g runs, and ends the process. The caller holds rec's lock.
-func (g *G) exitTest(site *Site, why string) {
+func (g *G) exitTest(cause string, site *Site, why string) {
 	name := g.test.name
+	g.noteCause(cause)
 	g.abortTest(site, why)
 	endProcess("exit 1")
 	rec.Unlock()

@@ -2,7 +2,7 @@
 // in full.
 //
 // A lean run takes the same steps as a full one. It only writes less: nothing about locks, tasks, channels, timers,
-// choices or the program's prints.
+// choices, the tester's steps or the program's prints.
 
 package rt
 
@@ -21,7 +21,7 @@ var isInBatch = isLean && os.Getenv("PEERSCOPE_BATCH") != ""
 func isOmittedKind(name string) bool {
 	family, _, _ := strings.Cut(name, ".")
 	switch family {
-	case "lock", "cond", "group", "once", "chan", "task", "sleep", "timer":
+	case "lock", "cond", "group", "once", "chan", "task", "sleep", "timer", "span":
 		return isLean
 	}
 	return false

@@ -84,10 +84,22 @@ func (l TracedLogger) handler() interface{} {
 	return bridge.PeerscopeHandler()
 }
 
+// prefix returns what is kept of the logger's header, because it often names the worker. The rest is the time and the
+// place, which an event has.
+func (l TracedLogger) prefix() string {
+	prefix, flags := l.logger.Prefix(), l.logger.Flags()
+	isApart := flags&log.Lmsgprefix == 0 && flags&^log.LUTC != 0 // The rest stands between it and the message.
+	if prefix != "" && isApart && !strings.HasSuffix(prefix, " ") {
+		return prefix + " "
+	}
+	return prefix
+}
+
 // recordPrinted records a line that the logger is about to print.
 func (l TracedLogger) recordPrinted(level, text string) {
+	prefixed := l.prefix() + text
 	if l.site == InDebug {
-		notePrinted(strings.TrimSuffix(text, "\n") + "\n")
+		notePrinted(strings.TrimSuffix(prefixed, "\n") + "\n")
 		return
 	}
 	g := Current()
@@ -107,7 +119,7 @@ func (l TracedLogger) recordPrinted(level, text string) {
 	case attrs != nil:
 		recordLine(g, l.site, level, message, attrs)
 	default:
-		g.recordText(l.site, level, "", text)
+		g.recordText(l.site, level, "", prefixed)
 	}
 	awaitEcho(g, text)
 }

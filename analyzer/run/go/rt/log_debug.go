@@ -4,9 +4,6 @@
 package rt
 
 import (
-	"fmt"
-	"io"
-	"os"
 	"runtime"
 	"strings"
 )
@@ -230,37 +227,4 @@ func withoutTopic(text, topic string) string {
 		return strings.Join(append(before, words[i+1:]...), " ")
 	}
 	return text
-}
-
-// DebugPrinter stands in for package fmt inside a debug function. It formats once, as the program would.
-type DebugPrinter struct{}
-
-func (p DebugPrinter) Print(args ...interface{}) (int, error) { return p.Fprint(os.Stdout, args...) }
-func (p DebugPrinter) Println(args ...interface{}) (int, error) {
-	return p.Fprintln(os.Stdout, args...)
-}
-func (p DebugPrinter) Printf(format string, args ...interface{}) (int, error) {
-	return p.Fprintf(os.Stdout, format, args...)
-}
-
-func (DebugPrinter) Fprint(w io.Writer, args ...interface{}) (int, error) {
-	return fmt.Fprint(debugWriter{w}, args...)
-}
-
-func (DebugPrinter) Fprintln(w io.Writer, args ...interface{}) (int, error) {
-	return fmt.Fprintln(debugWriter{w}, args...)
-}
-
-func (DebugPrinter) Fprintf(w io.Writer, format string, args ...interface{}) (int, error) {
-	return fmt.Fprintf(debugWriter{w}, format, args...)
-}
-
-type debugWriter struct{ io.Writer }
-
-func (w debugWriter) Write(text []byte) (int, error) {
-	// Any other writer may be a buffer in which the function builds its line.
-	if _, isFile := w.Writer.(*os.File); isFile && !isLean {
-		notePrinted(string(text))
-	}
-	return w.Writer.Write(text)
 }

@@ -28,6 +28,8 @@ type Formatter struct {
 	limit      int // Lists and structs are cut once the text has this size.
 	depth      int
 	methods    int // How many String methods this line has called.
+	// hasPlaceholder holds once a value has been shown by its type.
+	hasPlaceholder bool
 	verb
 }
 
@@ -77,6 +79,7 @@ func (f *Formatter) Sprintf(format string, args ...interface{}) string {
 	inner := Formatter{isThorough: f.isThorough, limit: f.limit - len(f.text), depth: f.depth + 1, methods: f.methods}
 	inner.printf(format, args)
 	f.methods = inner.methods
+	f.hasPlaceholder = f.hasPlaceholder || inner.hasPlaceholder
 	return inner.result()
 }
 
@@ -245,7 +248,10 @@ func (f *Formatter) recoverValue(t reflect.Type, depth int) {
 	}
 }
 
-func (f *Formatter) placeholder(t reflect.Type) { f.put("<" + t.String() + ">") }
+func (f *Formatter) placeholder(t reflect.Type) {
+	f.hasPlaceholder = true
+	f.put("<" + t.String() + ">")
+}
 
 func (f *Formatter) pad(text string) {
 	missing := 0

@@ -68,17 +68,18 @@ func (f *Formatter) ownText(t reflect.Type, at unsafe.Pointer) (string, bool) {
 		// The first use of the local zone would read a file.
 		return (*(*time.Time)(at)).UTC().String(), true
 	}
-	if t.Kind() != reflect.Pointer || *(*unsafe.Pointer)(at) == nil || !f.mayFollow() {
+	isPointer := t.Kind() == reflect.Pointer && *(*unsafe.Pointer)(at) != nil
+	// No goroutine writes to an error or an address, so these are read in real time too.
+	if isPointer && structOf(t.Elem()).isPlainError {
+		return **(**string)(at), true // The text is the first field.
+	}
+	if hasStandardText(t) {
+		return f.standardText(t, at)
+	}
+	if !isPointer || !f.mayFollow() || t.Elem().Kind() == reflect.Pointer {
 		return "", false
 	}
-	target := *(*unsafe.Pointer)(at)
-	if structOf(t.Elem()).isPlainError {
-		return *(*string)(target), true // The text is the first field.
-	}
-	if t.Elem().Kind() == reflect.Pointer {
-		return "", false
-	}
-	return f.ownText(t.Elem(), target)
+	return f.ownText(t.Elem(), *(*unsafe.Pointer)(at))
 }
 
 // usesMethods reports whether the verb accepts a string.

@@ -167,7 +167,7 @@ func (w *world) checkProgress(limit time.Duration) {
 	if w.isQuiet {
 		call = "Get"
 	}
-	w.fail(causeNoRecovery, site, "no progress: no %s succeeds within %v after the last fault (%s)", call, limit, errors)
+	w.fail(causeNoProgress, site, "no progress: no %s succeeds within %v after the last fault (%s)", call, limit, errors)
 }
 
 // goal returns the index that each member must apply.
@@ -207,9 +207,9 @@ func (h *host) checkCatchUp(goal uint64, limit time.Duration) {
 	switch {
 	case h.isRemoved:
 	case !h.canServe():
-		h.fail(causeNoRecovery, lineOf(h.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
+		h.fail(causeNoRestart, lineOf(h.Start), "a node does not restart: Start of node %d has not set its State %v after the last fault", h.id, limit)
 	case h.progress() < goal:
-		h.fail(causeNoRecovery, userSite(h.driver), "a node stays behind: node %d has applied index %d of %d, %v after the last fault",
+		h.fail(causeNodeBehind, userSite(h.driver), "a node stays behind: node %d has applied index %d of %d, %v after the last fault",
 			h.id, h.progress(), goal, limit)
 	}
 }
@@ -244,7 +244,7 @@ func (w *world) checkWrite(write *request, limit time.Duration) {
 			h, got, errors = d.awaitCall(reader, key, false)
 		}
 		if h == nil {
-			w.fail(causeNoRecovery, lineOf(w.Put), "no progress: no Get succeeds within %v after the last fault (%s)", limit, errors)
+			w.fail(causeNoProgress, lineOf(w.Put), "no progress: no Get succeeds within %v after the last fault (%s)", limit, errors)
 		} else if got != value && !h.isRemoved {
 			w.failWrite(write, h, got, limit)
 		}
@@ -264,6 +264,7 @@ func (w *world) failWrite(write *request, reader *host, got string, limit time.D
 			break
 		}
 	}
+	noteDetails("unread", value, "reader", fmt.Sprint(reader.id))
 	w.fail(causeUnreadWrite, lineOf(w.Get), "%s: node %d has acknowledged %s = %s, but node %d returns %.60q %v after the last fault",
 		problem, write.host.id, key, value, reader.id, got, limit)
 }

@@ -216,11 +216,7 @@ func (c *singleCall) run() { c.call(c.client, c.key, c.value, usualCall) }
 func (w *world) executeOnClients(step *planRule) bool {
 	switch h := w.leader(); {
 	case step.action == "commands" && h.canServe() && !w.isQuiet:
-		if step.amount == 1 {
-			recordStep(step, "a command goes to node %d", h.id)
-		} else {
-			recordStep(step, "%d commands go to node %d", step.amount, h.id)
-		}
+		recordCommands(step, "to node "+strconv.Itoa(h.id))
 		for i := uint64(0); i < step.amount; i++ {
 			h.callOnce(w.newWrite())
 		}

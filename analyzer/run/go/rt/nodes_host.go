@@ -242,7 +242,7 @@ func (p *nodeProcess) release() {
 	h, how := p.host, "killed"
 	if h == nil {
 		if !p.isKilled {
-			p.world.fail(causeOther, lineOf(p.world.Put), "a client ends with %v", p.status)
+			p.world.fail(causeProcessEnded, lineOf(p.world.Put), "a client ends with %v", p.status)
 		}
 		return
 	}
@@ -251,10 +251,10 @@ func (p *nodeProcess) release() {
 	p.keepForC()
 	if p.status != nil {
 		how = "crashed"
-		h.fail(causeOther, lineOf(h.Start), "node %d ends with %v", h.id, p.status)
+		h.fail(causeProcessEnded, lineOf(h.Start), "node %d ends with %v", h.id, p.status)
 	} else if !p.isKilled {
 		if how = "returned"; !h.isRemoved {
-			h.fail(causeOther, lineOf(h.Start), "node %d exits by itself", h.id)
+			h.fail(causeProcessEnded, lineOf(h.Start), "node %d exits by itself", h.id)
 		}
 	}
 	if raft := p.server.peer; raft != nil {

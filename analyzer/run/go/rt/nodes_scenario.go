@@ -196,7 +196,8 @@ func (w *world) leader() *host {
 	for id, s := range w.rafts.servers[:w.Nodes] {
 		if s.up && s.peer.has(PartRole) && s.peer.role == RoleLeader && s.peer.term > w.term {
 			w.term, w.elected = s.peer.term, w.hosts[id]
-			w.recordPhase("node %d leads term %d", id, w.term)
+			text := fmt.Sprintf("node %d leads term %d", id, w.term)
+			emitIn(Current(), w.driver.Scope, nil, "test.phase", "name", text, "election", true)
 		}
 	}
 	if w.elected != nil && unverified&PartRole == 0 && !w.rafts.isUnchecked {
@@ -298,7 +299,7 @@ func (w *world) endFaults() {
 		h.process.resume()
 	}
 	w.crashAfterDiskErrors()
-	w.recordPhase("all faults end")
+	emitIn(Current(), w.driver.Scope, nil, "test.phase", "name", "all faults end", "recovery", true)
 	allowDelays(false)
 	w.delays = linkDelays{}
 	w.heal()

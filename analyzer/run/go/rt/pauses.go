@@ -57,10 +57,23 @@ func (s *Site) interrupt(at point, where place) {
 	v.note(s, "fault", "what", string(rule.effect), "detail", detail, "point", string(at), "for", rule.duration, "rule", rule.index,
 		"nth", nth, "place", optional(string(where)), "own", optional(v.task != nil && v.task.isTestOrMain()))
 	excuse(rule.duration)
+	hasUnmeasuredPause = true
 	if rule.effect == stalls {
 		stall(rule.duration)
 	} else {
 		v.task.sleepFor(rule)
+	}
+}
+
+// hasUnmeasuredPause is whether no goroutine has read the clock since a pause began.
+var hasUnmeasuredPause bool
+
+// noteReading records the first reading of the clock since a pause began. A dependency can compare the result with a
+// limit, which leaves no other event.
+func noteReading() {
+	if hasUnmeasuredPause {
+		hasUnmeasuredPause = false
+		visitor{nil, currentVisitor().scope}.note(nil, "log", "level", "trace", "topic", "clock", "msg", "read the clock", "read", true)
 	}
 }
 

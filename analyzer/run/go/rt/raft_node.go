@@ -8,7 +8,7 @@ import "reflect"
 // NodeState reads the state of a Raft outside the labs. Ids are integers, strings or bytes.
 type NodeState interface {
 	RaftState
-	// NeedsNodes returns a gap if the id or the members are not mapped. Only a scenario knows them then.
+	// NeedsNodes returns the gap of a test if the id or the members are not mapped. Only a scenario knows them then.
 	NeedsNodes() string
 	ID() interface{}
 	Vote() interface{}
@@ -42,7 +42,9 @@ func NewNode(site *Site, raft interface{}, state NodeState, applyCh interface{},
 	g := Current()
 	d := runningNode()
 	isInNode := d != nil && d.server != nil
-	if lacks := state.NeedsNodes(); lacks != "" && !isInNode {
+	// Only the members tell the clusters of a test apart. A program's own Raft is a peer without them.
+	isOfProgram := g.Scope.Test == "" && state.ID() != nil
+	if lacks := state.NeedsNodes(); lacks != "" && !isInNode && !isOfProgram {
 		Gap(site, lacks)
 		return visit(g, nil, site)
 	} else if !Enabled() {
@@ -86,6 +88,11 @@ func (p *labPeer) startNode(g *G) {
 	if p.node.process != nil {
 		p.startInNode(g, p.node.process)
 		return
+	}
+	if p.node.NeedsNodes() != "" {
+		// A vote for an unknown id cannot be told from the value for "none".
+		p.Mapped &^= PartVote
+		Gap(p.site, "Raft's votes, because the ids of the members are unknown; name them as `members` under [go] in peerscope.toml")
 	}
 	s := p.findServer(g)
 	previous, how := s.peer, "fresh"

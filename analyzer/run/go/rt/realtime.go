@@ -28,6 +28,8 @@ func programLines() string             { return "" }
 func nameRecorder()                    {}
 func recordChoices()                   {}
 
+func stacksOf(tasks []quietTask) []stack { return profiledStacks(tasks) }
+
 func socketWakers() int           { return 0 }
 func (*G) receivedFrom(reference) {}
 

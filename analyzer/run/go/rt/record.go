@@ -399,7 +399,7 @@ func (g *G) write(shape uint32, numbers []uint64, pairs []interface{}) stamp {
 		}
 		if e.fits() {
 			rec.events.commit(e.n)
-			rec.last = s
+			rec.last, g.last = s, s
 			return s
 		}
 		if rec.file.extend(&rec.events) {

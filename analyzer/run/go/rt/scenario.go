@@ -107,13 +107,32 @@ func (s *scenario) end() {
 }
 
 func recordStep(step *planRule, format string, args ...interface{}) {
-	Current().Emit(nil, "test.phase", "name", fmt.Sprintf(format, args...), "action", step.action, "who", step.who,
-		"amount", step.amount, "for", step.duration, "rule", step.index)
+	Current().Emit(nil, "test.phase", step.fields(fmt.Sprintf(format, args...))...)
+}
+
+// recordCommands records a step whose commands go to these leaders, such as "to peer 0", or to none.
+func recordCommands(step *planRule, to string) {
+	text := fmt.Sprintf("%d commands go %s", step.amount, to)
+	if to == "" {
+		text = "no peer leads"
+	} else if step.amount == 1 {
+		text = "a command goes " + to
+	}
+	Current().Emit(nil, "test.phase", append(step.fields(text), "commands_to", to)...)
+}
+
+func (step *planRule) fields(name string) []interface{} {
+	return []interface{}{"name", name, "action", step.action, "who", step.who,
+		"amount", step.amount, "for", step.duration, "rule", step.index}
 }
 
 // recordFault records a step that names a peer of the group.
 func (g *group) recordFault(step *planRule, format string, args ...interface{}) {
-	recordStep(step, g.prefix()+format, args...)
+	fields := step.fields(g.prefix() + fmt.Sprintf(format, args...))
+	if g.gid != 0 {
+		fields = append(fields, "sharded", true)
+	}
+	Current().Emit(nil, "test.phase", fields...)
 }
 
 func (s *scenario) sleep(duration time.Duration) {
@@ -132,7 +151,7 @@ func (s *scenario) checkDriver() {
 		g := Current()
 		rec.Lock()
 		g.test = s.driver.test
-		g.exitTest(nil, fmt.Sprintf("timed out: a peer has blocked the test for %v", recoveryTime))
+		g.exitTest(causeHang, nil, fmt.Sprintf("timed out: a peer has blocked the test for %v", recoveryTime))
 	}
 }
 
@@ -160,7 +179,8 @@ func (s *scenario) hasLeader() bool {
 	leader, term := s.leader()
 	if leader != nil && (term > s.term || term == s.term && leader.id != s.latest) {
 		s.latest, s.term = leader.id, term
-		TesterPhase(s.prefix() + fmt.Sprintf("peer %d leads term %d", leader.id, term))
+		text := s.prefix() + fmt.Sprintf("peer %d leads term %d", leader.id, term)
+		Current().Emit(nil, "test.phase", "name", text, "election", true)
 	}
 	return leader != nil
 }
@@ -248,13 +268,10 @@ func (s *scenario) submitAll(step *planRule) bool {
 			leaders, names = push(leaders, m), names+fmt.Sprintf(" and to peer %d", m.id)
 		}
 	}
-	if len(leaders) == 0 {
-		recordStep(step, "no peer leads")
-	} else if names = names[len(" and "):]; step.amount == 1 {
-		recordStep(step, "a command goes %s", names)
-	} else {
-		recordStep(step, "%d commands go %s", step.amount, names)
+	if len(leaders) > 0 {
+		names = names[len(" and "):]
 	}
+	recordCommands(step, names)
 	for _, m := range leaders {
 		for i := uint64(0); i < step.amount; i++ {
 			s.submit(m)
@@ -305,7 +322,7 @@ func (s *scenario) restartOne(step *planRule, m *member) bool {
 
 // recover ends all faults, after which the cluster must agree again.
 func (s *scenario) recover() {
-	TesterPhase("all faults end")
+	Current().Emit(nil, "test.phase", "name", "all faults end", "recovery", true)
 	s.endDelays()
 	longestDelay := s.longestDelay
 	s.lateness, s.commandPeriod = lateness{}, 0
@@ -340,7 +357,7 @@ func (s *scenario) recover() {
 	waited := time.Duration(0)
 	for s.noteProgress(); waited < recoveryTime && !s.isLooping(electionTime); waited += patience {
 		if !s.await(recoveryTime, s.hasLeader) {
-			s.fail(causeNoRecovery, nil, "expected one leader, got none, %v after the last fault", recoveryTime)
+			s.fail(causeNoLeader, nil, "expected one leader, got none, %v after the last fault", recoveryTime)
 		}
 		if s.hasFailed || s.submitted == 0 {
 			return
@@ -355,7 +372,7 @@ func (s *scenario) recover() {
 		s.snapshotPeriod = 0 // A peer that gets only snapshots would otherwise seem to catch up.
 	}
 	progress := s.describeProgress(&s.slowest().machine)
-	s.fail(causeNoRecovery, nil, "failed to reach agreement %v after the last fault: %s", waited, progress)
+	s.fail(causeNoAgreement, nil, "failed to reach agreement %v after the last fault: %s", waited, progress)
 }
 
 func (s *scenario) noteProgress() {

@@ -71,6 +71,17 @@ type failer interface {
 	fail(cause string, site *Site, format string, args ...interface{})
 }
 
+// A deliveryCheck records which peer and index have failed a check, for the analyzer.
+type deliveryCheck struct {
+	test        failer
+	peer, index int
+}
+
+func (c deliveryCheck) fail(cause string, site *Site, format string, args ...interface{}) {
+	noteDetails("checked_peer", c.peer, "checked_index", c.index)
+	c.test.fail(cause, site, format, args...)
+}
+
 // restore starts a service from the snapshot in its persister.
 func (m *machine) restore(saved string) {
 	m.applied, _ = snapshotIndex(saved)
@@ -78,7 +89,8 @@ func (m *machine) restore(saved string) {
 }
 
 // checkEntry applies an entry if it is valid and new, and reports whether it has.
-func (a *agreement) checkEntry(m *machine, index int, value interface{}, isForbiddenRepeat bool, test failer) bool {
+func (a *agreement) checkEntry(m *machine, index int, value interface{}, isForbiddenRepeat bool, driver failer) bool {
+	test := deliveryCheck{driver, m.id, index}
 	command, _ := value.(int)
 	if command < 0 {
 		command = 0 // A solution may choose any value for its no-ops.
@@ -93,7 +105,7 @@ func (a *agreement) checkEntry(m *machine, index int, value interface{}, isForbi
 	case index > m.applied+1 && m.life > 0 && torn.snapshot == m.applied && torn.base == index-1:
 		test.fail(torn.cause(), torn.site, "%s; after a restart, it applies index %d first", torn.describe(m.id), index)
 	case index > m.applied+1 && m.applied < m.highest && a.canRefuse:
-		test.fail(causeWrongDelivery, nil, "CondInstallSnapshot of peer %d accepts the snapshot of index %d after index %d", m.id, m.applied, m.highest)
+		test.fail(causeWrongResult, nil, "CondInstallSnapshot of peer %d accepts the snapshot of index %d after index %d", m.id, m.applied, m.highest)
 	case index > m.applied+1 && m.applied < m.highest:
 		test.fail(causeSnapshotOrder, a.snapshotSites[m.id], "peer %d delivers the snapshot of index %d after index %d, and then applies index %d", m.id, m.applied, m.highest, index)
 	case index > m.applied+1 && index == m.refused+1:
@@ -109,11 +121,11 @@ func (a *agreement) checkEntry(m *machine, index int, value interface{}, isForbi
 		}
 		test.fail(cause, site, "peer %d applies index %d after %s %d", m.id, index, previous, m.applied)
 	case command > a.submitted:
-		test.fail(causeWrongDelivery, site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
+		test.fail(causeWrongCommand, site, "peer %d applies %v at index %d, which was never passed to Start", m.id, value, index)
 	case index <= len(a.log) && a.log[index-1] != command:
-		test.fail(causeWrongDelivery, nil, "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(a.log[index-1]))
+		test.fail(causeWrongCommand, nil, "peer %d applies %s at index %d, where %s was applied before", m.id, commandName(command), index, commandName(a.log[index-1]))
 	case promised > 0 && promised != index:
-		test.fail(causeWrongDelivery, nil, "Start has returned index %d for command %d, but peer %d applies it at index %d", promised, command, m.id, index)
+		test.fail(causeWrongResult, nil, "Start has returned index %d for command %d, but peer %d applies it at index %d", promised, command, m.id, index)
 	case index > m.applied:
 		a.promised.del(uint64(command))
 		if m.applied = index; index > len(a.log) {
@@ -132,7 +144,8 @@ func commandName(command int) string {
 }
 
 // checkSnapshot installs a snapshot that a peer has delivered.
-func (a *agreement) checkSnapshot(m *machine, index int, snapshot []byte, test failer) {
+func (a *agreement) checkSnapshot(m *machine, index int, snapshot []byte, driver failer) {
+	test := deliveryCheck{driver, m.id, index}
 	own, ok := snapshotIndex(string(snapshot))
 	for peer, torn := range a.tornWrites {
 		if own != index && torn.snapshot == own && torn.base == index {

@@ -64,7 +64,7 @@ func (s *scenario) startShards() {
 	s.group = s.slots[0]
 	go Go(driverSite("controller")).Run(s.administer)
 	if !s.await(recoveryTime, s.isConfigured) {
-		s.fail(causeOther, nil, "%s has not returned after %v", s.pendingChange(), recoveryTime)
+		s.fail(causeHang, nil, "%s has not returned after %v", s.pendingChange(), recoveryTime)
 		return
 	}
 	TesterPhase(fmt.Sprintf("group %d has all shards", s.gid))
@@ -177,7 +177,7 @@ func (s *scenario) changeConfig(next change) {
 	wanted := config.Elem().FieldByName("Num").Int()
 	invoke(s.admin.MethodByName(method), config.Interface())
 	if found := invoke(query); found.IsNil() || found.Elem().FieldByName("Num").Int() != wanted {
-		s.fail(causeOther, nil, "%s has returned, but Query does not return its configuration, number %d", method, wanted)
+		s.fail(causeWrongConfig, nil, "%s has returned, but Query does not return its configuration, number %d", method, wanted)
 		s.hasEnded = true
 		return
 	}

@@ -214,9 +214,9 @@ func (s *scenario) awaitClerks() {
 		}
 	}
 	if !s.isConfigured() {
-		s.fail(causeNoRecovery, nil, "%s has not returned %v after the last fault", s.pendingChange(), waited)
+		s.fail(causeNoProgress, nil, "%s has not returned %v after the last fault", s.pendingChange(), waited)
 	} else if busy != nil {
-		s.fail(causeNoRecovery, nil, "an operation of clerk %d has not returned %v after the last fault", busy.id, waited)
+		s.fail(causeNoProgress, nil, "an operation of clerk %d has not returned %v after the last fault", busy.id, waited)
 	}
 }
 

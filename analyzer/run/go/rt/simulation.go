@@ -8,6 +8,7 @@ package rt
 import (
 	"runtime"
 	"time"
+	"unsafe"
 )
 
 // The rewriter selects this file together with the runtime of package simulate.
@@ -59,6 +60,16 @@ func noteUncaughtPanic(value interface{}) {
 	} else if g.daemon == nil || g.daemon.isNode {
 		g.crash(site, value)
 	}
+}
+
+// stacksOf reads each goroutine directly. A profile would stop the world, and let other goroutines run.
+func stacksOf(tasks []quietTask) []stack {
+	stacks, addresses := make([]stack, len(tasks)), make([]uintptr, maxCallDepth)
+	for i, task := range tasks {
+		count := runtime.PeerscopeCallersOf(uintptr(task.g.descriptor), unsafe.Pointer(task.g), addresses)
+		stacks[i] = task.stackAt(addresses[:count])
+	}
+	return stacks
 }
 
 // withoutChoices hides the iterations over maps in f from the plan, which would count them as the program's. They use

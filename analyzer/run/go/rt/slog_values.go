@@ -33,7 +33,7 @@ func attributeValue(value interface{}, style handlerStyle) interface{} {
 	switch v := reflect.ValueOf(value); {
 	case value == nil, v.Kind() == reflect.Pointer && v.IsNil():
 		return nil
-	case isRedacted(v), v.CanFloat() && hasOwnFormat(v.Type()):
+	case isRedacted(v), v.CanFloat() && hasOwnFormat(v.Type()), hasStandardText(v.Type()):
 	case v.CanInt():
 		return v.Int()
 	case v.CanUint():
@@ -86,7 +86,7 @@ func bytesAsText(bytes string) string {
 
 func compositeAsText(value interface{}, style handlerStyle) (text string) {
 	t, at := unbox(value)
-	if bytes, ok := bytesAt(t, at); ok && !hasOwnFormat(t) {
+	if bytes, ok := bytesAt(t, at); ok && !hasOwnFormat(t) && !hasStandardText(t) {
 		return bytesAsText(bytes)
 	}
 	// In real time, a racing write can leave half of a slice or an interface behind.
@@ -96,6 +96,9 @@ func compositeAsText(value interface{}, style handlerStyle) (text string) {
 			text = "<" + t.String() + ">" + notRead
 		}
 	}()
+	if text, ok := exactStandardText(t, at); ok {
+		return stringAsText(text)
+	}
 	r := valueReader{style: style}
 	r.named(t, at)
 	if r.hasHidden && hasOwnFormat(t) && knownText(t, at) != "" {
@@ -236,6 +239,10 @@ func looksLikeScalar(text string) bool {
 func (r *valueReader) value(t reflect.Type, at unsafe.Pointer) {
 	if r.depth == maxValueDepth {
 		r.giveUp(t)
+		return
+	}
+	if text, ok := exactStandardText(t, at); ok {
+		r.string(t, text)
 		return
 	}
 	// The outermost method decides what is printed.

@@ -36,6 +36,9 @@ type G struct {
 	test       *TestRun
 	daemon     *daemon
 	joining    *G
+	parentTest *G    // Of a test or subtest.
+	last       stamp // Its latest event in the trace.
+	stack      lastStack
 	lastSocket interface{} // The simulated socket that it or its parent has last accepted or read.
 	loop       loopState
 	busy       busyLoop
@@ -48,9 +51,12 @@ type G struct {
 	debug      *DebugCall // The innermost debug function that it is running.
 	resumedAt  uint64     // When it went on after an injection that outlasted the tests, or 0.
 
+	unfinishedPrint string // What it has printed since its latest line end.
+
 	isProven, isDaemon bool // It is known to be blocked forever; it may wait forever.
 	isRequested        bool // It or its parent has got a request from a scenario's client, and has not synchronized since.
 	waitsOnPurpose     bool // It is in `select {}`.
+	hasReturned        bool // Its test function has returned, so it only waits for parallel subtests.
 	*taskState
 }
 

@@ -26,8 +26,9 @@ type TB interface {
 // TestRun is one run of a top-level test, including its subtests.
 type TestRun struct {
 	name, why string
-	cause     string // The kind of that failure, if it is one of ours.
-	site      *Site  // Of the first failure, or else of the function.
+	cause     string        // The kind of that failure, if it is one of ours.
+	details   []interface{} // More fields about that cause.
+	site      *Site         // Of the first failure, or else of the function.
 	scope     *Scope
 	task      *G
 	ended     bool
@@ -35,9 +36,9 @@ type TestRun struct {
 
 // TestTask is the goroutine of a test or subtest.
 type TestTask struct {
-	t         TB
-	g, parent *G
-	topLevel  bool
+	t        TB
+	g        *G
+	topLevel bool
 }
 
 var (
@@ -75,13 +76,14 @@ func Test(site *Site, position int, t TB) *TestTask {
 
 	rec.Lock()
 	defer rec.Unlock()
-	task.parent = creator()
-	g := newTask(&Site{Src: site.Src, Name: name}, task.parent)
+	parent := creator()
+	g := newTask(&Site{Src: site.Src, Name: name}, parent)
+	g.parentTest = parent
 	task.g, task.topLevel = g, g.test == nil
 	if task.topLevel {
 		g.enterTest(site, name)
 	}
-	if parent := task.parent; parent != nil {
+	if parent != nil {
 		// The parent is blocked in package testing, and cannot record this itself.
 		parent.record(g.site, taskSpawn, g.ID)
 		parent.recordWait(site, taskJoin, g.ID)
@@ -127,9 +129,29 @@ func onTestGoroutine() bool {
 
 // Return is deferred by the test function.
 func (task *TestTask) Return() {
-	if task != nil {
-		if site := panicSite(); site != nil {
-			panic(task.g.crash(site, recover()))
+	if task == nil {
+		return
+	}
+	if site := panicSite(); site != nil {
+		panic(task.g.crash(site, recover()))
+	}
+	rec.Lock()
+	defer rec.Unlock()
+	task.g.hasReturned = true
+	task.g.joinNextSubtest()
+}
+
+// joinNextSubtest records that a test which has returned waits for one of its parallel subtests, if any is left.
+// It is called with the recorder's lock.
+func (g *G) joinNextSubtest() {
+	if !g.hasReturned || g.joining != nil {
+		return
+	}
+	for _, child := range testTasks {
+		if child.parentTest == g {
+			g.recordWait(child.site, taskJoin, child.ID)
+			g.joining = child
+			return
 		}
 	}
 }
@@ -154,8 +176,9 @@ func (task *TestTask) cleanUp() {
 	}
 	g.detach()
 	testTasks = without(testTasks, g)
-	if task.parent != nil && task.parent.joining == g {
-		task.parent.record(g.site, taskJoined, g.ID)
+	if parent := g.parentTest; parent != nil && parent.joining == g {
+		parent.record(g.site, taskJoined, g.ID)
+		parent.joinNextSubtest()
 	}
 }
 
@@ -180,11 +203,12 @@ func (g *G) endTest(verdict string) {
 	if verdict == "fail" {
 		u = failureEvent
 	}
-	if run.cause == "" {
-		g.emitUrgent(u, run.site, "test.end", "name", run.name, "verdict", verdict, "why", why)
-	} else {
-		g.emitUrgent(u, run.site, "test.end", "name", run.name, "verdict", verdict, "why", why, "cause", run.cause)
+	fields := []interface{}{"name", run.name, "verdict", verdict, "why", why}
+	if run.cause != "" {
+		fields = append(fields, "cause", run.cause)
+		fields = append(fields, run.details...)
 	}
+	g.emitUrgent(u, run.site, "test.end", fields...)
 	g.Scope = scope
 }
 
@@ -213,16 +237,37 @@ const (
 	causeTornWrite          = "torn-write"
 	causeSnapshotOrder      = "snapshot-order"
 	causeWrongDelivery      = "wrong-delivery"
+	causeWrongCommand       = "wrong-command"
+	causeWrongResult        = "wrong-result"
 	causeFailsWithoutFaults = "fails-without-faults"
 	causeNodesDisagree      = "nodes-disagree"
 	causeUnreadWrite        = "unread-write"
-	causeNoRecovery         = "no-recovery"
+	causeNoLeader           = "no-leader"
+	causeNoAgreement        = "no-agreement"
+	causeNoProgress         = "no-progress"
+	causeNoRestart          = "no-restart"
+	causeNodeBehind         = "node-behind"
+	causeRemovedGroup       = "removed-group"
+	causeProcessEnded       = "process-ended"
+	causeWrongConfig        = "wrong-config"
+	causeLivelock           = "livelock"
+	causeHang               = "hang"
 )
 
 // noteCause names the kind of the failure that g notes next, unless its test has failed before.
 func (g *G) noteCause(cause string) {
 	if g.test != nil && g.test.why == "" {
 		g.test.cause = cause
+	}
+}
+
+// noteDetails gives more fields to the failure that the current test notes next, unless it has failed before.
+func noteDetails(fields ...interface{}) {
+	g := Current()
+	rec.Lock()
+	defer rec.Unlock()
+	if g.test != nil && g.test.why == "" {
+		g.test.details = fields
 	}
 }
 

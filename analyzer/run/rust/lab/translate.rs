@@ -15,6 +15,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use peerscope_detect::recorded;
 use peerscope_format::wire::Context;
 use rustc_hash::FxHashMap;
 
@@ -89,8 +90,8 @@ pub(in crate::rust) struct Abort {
     pub(in crate::rust) ts: u64,
     pub(in crate::rust) why: String,
     pub(in crate::rust) src: Option<String>,
-    /// The kind of the check that has failed, if its driver names one.
-    pub(in crate::rust) cause: Option<String>,
+    /// The fields that name the kind of the failure, if one of our checks has failed.
+    pub(in crate::rust) facts: Vec<Field>,
 }
 
 pub(in crate::rust) struct Lab {
@@ -262,7 +263,7 @@ impl Lab {
                 emit("op.return", "", client.into_iter().chain(result).collect());
             }
             Kind::Phase => {
-                let texts = ["name", "action"].into_iter().zip(note.texts().map(Value::text));
+                let texts = ["name", "action", recorded::COMMANDS_TO].into_iter().zip(note.texts().map(Value::text));
                 let numbers = note.numbers.iter().map(|number| Value::U64(*number as u64));
                 emit(
                     "test.phase",
@@ -270,10 +271,28 @@ impl Lab {
                     texts.chain(["who", "amount", "for", "rule"].into_iter().zip(numbers)).collect(),
                 );
             }
+            Kind::Election => {
+                emit("test.phase", "", vec![("name", Value::text(note.text(0))), (recorded::ELECTION, true.into())]);
+            }
+            Kind::Recovery => {
+                emit("test.phase", "", vec![("name", Value::text(note.text(0))), (recorded::RECOVERY, true.into())]);
+            }
+            Kind::Cause => {
+                let mut fields = vec![
+                    ("msg", "a check of the scenario fails".into()),
+                    ("level", "info".into()),
+                    ("topic", recorded::SCENARIO_TOPIC.into()),
+                    (recorded::CAUSE, Value::text(note.text(0))),
+                ];
+                let subject = note.numbers.iter().map(|number| Value::U64(*number as u64));
+                fields.extend([recorded::CHECKED_PEER, recorded::CHECKED_INDEX].into_iter().zip(subject));
+                emit("log", "", fields);
+            }
             Kind::Gap => self.events.push(warning(actor.ts, note.text(0))),
-            Kind::Abort => {
+            Kind::Storm => {
                 let src = site.split(ITEM_SEPARATOR).next().map(Into::into);
-                self.abort.get_or_insert(Abort { ts: actor.ts, why: note.text(1).into(), src, cause: None });
+                let facts = vec![(recorded::CAUSE, recorded::TOO_MANY_RPCS.into())];
+                self.abort.get_or_insert(Abort { ts: actor.ts, why: note.text(1).into(), src, facts });
             }
         }
     }
@@ -335,7 +354,7 @@ impl Lab {
         let layout = Layout::verify(&peers, &calls, &snapshots);
         for (kind, text) in &layout.gaps {
             let mut gap = warning(0, text);
-            gap.fields.extend(kind.map(|kind| (peerscope_detect::recorded::GAP, kind.into())));
+            gap.fields.extend(kind.map(|kind| (recorded::GAP, kind.into())));
             events.push(gap);
         }
         calls.write(&peers, &|field| layout.message_field(field), events);

@@ -462,7 +462,12 @@ impl CommandTarget {
         };
         let (stopped, status) = followed(run.follower, place, || {
             let stopped = self.supervise(build, &job, place, run, &mut each_time);
-            (stopped, job.finish())
+            // The follower also gets the result that is added to the output.
+            let status = job.finish().and_then(|status| match build.direct(run) {
+                Some(direct) if stopped.is_none() && !run.is_plain => direct.finish(status, place.path(), &output),
+                _ => Ok(status),
+            });
+            (stopped, status)
         });
         let status = status.map_err(unusable)?;
         go::stamps::restore(place);
@@ -474,12 +479,6 @@ impl CommandTarget {
         if !selection.0.is_empty() {
             let _ = fs::remove_file(selected);
         }
-        let status = match build.direct(run) {
-            Some(direct) if stopped.is_none() && !run.is_plain => {
-                direct.finish(status, place.path(), &output).map_err(unusable)?
-            }
-            _ => status,
-        };
         copy_output();
         let refusals = if build.is_simulated { self.refusals(place) } else { Vec::new() };
         let end = stopped.unwrap_or(End::Status(status));

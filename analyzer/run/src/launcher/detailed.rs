@@ -84,7 +84,7 @@ pub struct Detailed {
 }
 
 fn first_finding(report: &Report) -> Option<&FindingNote> {
-    report.groups().first().map(|group| &report.findings[group.shown])
+    report.groups_from_failure().first().map(|group| &report.findings[group.shown])
 }
 
 impl Detailed {
@@ -148,7 +148,7 @@ impl Detailed {
     /// Its provenance, if that is about the `finding` with this index in `report`. A run can have several bugs, and
     /// only the first has a provenance. A provenance of a failure that blames no line belongs beside any of them.
     pub fn provenance_of(&self, report: &Report, finding: usize) -> Option<&Provenance> {
-        let groups = report.groups();
+        let groups = report.groups_from_failure();
         let first_bug = groups.chunk_by(|_, next| next.depth > 0).next()?;
         let is_own = first_bug.iter().any(|group| group.occurrences.contains(&finding));
         if is_own || report.findings[first_bug[0].shown].blames_no_line() {

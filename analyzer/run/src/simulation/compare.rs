@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use peerscope_detect::facts::Facts;
 use peerscope_format::value::{FromValue, Id, ValueRef};
 use peerscope_format::vocabulary::Kind;
-use peerscope_report::plumbing::is_lock_order_field;
+use peerscope_report::plumbing::is_recorder_field;
 use peerscope_report::words;
 use peerscope_trace::model::{Event, Trace};
 use peerscope_trace::read;
@@ -178,7 +178,7 @@ fn key<'t>(event: Event<'t>, numbers: &mut FxHashMap<(&'t str, Id<'t>), usize>, 
     // The origin of a lost write is a hash of its line.
     let is_place = |name: &str| sameness == Sameness::AfterEdit && matches!(name, "src" | "origin");
     // The digests of older schedules were made without these.
-    let is_evidence = |name: &str| is_lock_order_field(event, name);
+    let is_evidence = |name: &str| is_recorder_field(event, name);
     for (name, _, value) in fields.filter(|(name, ..)| is_compared(name) && !is_place(name) && !is_evidence(name)) {
         name.hash(&mut key);
         match (IDS.contains(&name).then(|| Id::from_value(value)).flatten(), value) {

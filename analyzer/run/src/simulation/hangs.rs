@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use peerscope_detect::facts::WAITING_KINDS;
+use peerscope_detect::facts::trace::stacks::STACKS_KEY;
 use peerscope_detect::finding::Severity;
 use peerscope_format::header::{StopReason, Stopped};
 use peerscope_format::vocabulary::Kind;
@@ -195,7 +196,9 @@ impl History {
         let is_census_valid = self.is_complete && at >= self.last_ns;
         for meta in [&mut image.header.meta, &mut image.tables.meta] {
             meta.retain(|(key, _)| !key.starts_with("stopped_"));
-            meta.retain(|(key, _)| key.strip_prefix("blocked_forever_").and_then(|it| it.parse().ok()) <= Some(at));
+            for prefix in ["blocked_forever_", STACKS_KEY] {
+                meta.retain(|(key, _)| key.strip_prefix(prefix).and_then(|it| it.parse().ok()) <= Some(at));
+            }
             // A census at time 0 proves nothing about untracked goroutines.
             let is_outdated = |key: &str| !is_census_valid && matches!(key, "census_at" | "census_untracked");
             meta.iter_mut().filter(|(key, _)| is_outdated(key)).for_each(|(_, value)| *value = 0_u64.into());

@@ -50,16 +50,19 @@ pub(crate) fn pending(history: &History, situation: Situation) -> Vec<Opinion> {
     let may_need_group = situation.is_isolated && situation.profile.may_share_state;
     // A lab's confirmed failure is explanation enough, so it gets no calm runs, in which each task runs until it blocks.
     let needs_no_calm_runs = situation.profile.relies_on_detectors && verdict.is_confirmed;
+    // One simulated run that has far outlasted the failures clears the simulator. More of them would only use up the time
+    // that the run in real time needs.
+    let controls = |runs| if history.has_outlasted_failures { 0 } else { runs };
     // Each opinion, with the number of runs that it should have.
     let mut wanted = [
         (Opinion::Alone, u64::from(situation.may_be_disturbed)),
         // Its first run may have left a file that later ones need. A second failure has already ruled that out.
         (Opinion::Again, u64::from(may_need_group && verdict.failed < 2)),
         (Opinion::InGroup, u64::from(may_need_group)),
-        (Opinion::Calm, if needs_no_calm_runs { 0 } else { tuning::CALM_RUNS }),
+        (Opinion::Calm, if needs_no_calm_runs { 0 } else { controls(tuning::CALM_RUNS) }),
         (Opinion::Plain, u64::from(needs_real_time && situation.has_plain_build)),
         // Other seeds must fail too, before a pass in real time can put the blame on the simulator.
-        (Opinion::OtherSeed, if needs_real_time { situation.seeds } else { 0 }),
+        (Opinion::OtherSeed, if needs_real_time { controls(situation.seeds) } else { 0 }),
         (Opinion::InRealTime, u64::from(needs_real_time)),
     ];
     // Each simulated run of a test that the simulator has slowed down takes long, and one in real time decides.

@@ -174,7 +174,7 @@ impl Judge {
             }
             certain.append(selected);
         }
-        if let Some(limit) = self.limit_of_end(trial, context) {
+        if let Some(limit) = self.limit_of_end(trial, context, twin) {
             limits.push((limit, trial.outcome.end.to_string()));
         }
 
@@ -221,21 +221,20 @@ impl Judge {
     }
 
     /// Returns the limit of time through which the injections of `trial` may have ended its process.
-    fn limit_of_end(&self, trial: &Trial, context: &Context<'_>) -> Option<Doubt> {
-        let has_delays = trial.delays() > 0;
+    fn limit_of_end(&self, trial: &Trial, context: &Context<'_>, twin: &Baseline) -> Option<Doubt> {
+        let traces = || trial.traces().map(|(trace, _)| trace);
         match trial.outcome.end {
             // Any injection costs real time, which may have exceeded a limit that the user has set. The search's own
             // limit allows for that cost, but not for delays.
             End::TookTooLong(_) => {
                 let has_strained_users_limit = context.has_time_limit && !trial.fired.is_empty();
-                (has_delays || has_strained_users_limit).then_some(Doubt::TimeLimit)
+                (trial.delays() > 0 || has_strained_users_limit).then_some(Doubt::TimeLimit)
             }
-            // Code that is not recorded has ended the process. It may be a watchdog, or a check for leaked tasks.
-            // A program that is no test has only its exit status to report a wrong result with.
-            End::Status(1..) => {
-                let may_be_watchdog = has_delays && context.is_test;
-                let has_leak = || trial.traces().any(|(trace, _)| fairness::has_delay_after_tests(trace));
-                (may_be_watchdog || has_leak()).then_some(Doubt::Paused)
+            // A check for leaked tasks may have seen one that we were still holding.
+            End::Status(1..) if traces().any(fairness::has_delay_after_tests) => Some(Doubt::Paused),
+            // A program that is no test has only its exit status to report a wrong result with, so that always counts.
+            End::Status(1..) if context.is_test => {
+                traces().find_map(|trace| fairness::doubt_of_exit(trace, twin, context.sources))
             }
             _ => None,
         }

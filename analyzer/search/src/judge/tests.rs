@@ -59,6 +59,18 @@ fn a_control_run_that_was_cut_off_does_not_blame_the_simulator() {
     }
 }
 
+#[test]
+fn a_control_run_that_outlasts_the_failures_leaves_the_time_to_a_run_in_real_time() {
+    let mut history = History::default();
+    history.add(Purpose::Sample, Shown::Failure);
+    history.add(Purpose::Opinion(Calm), Shown::Nothing);
+    history.has_outlasted_failures = true;
+    let situation = Situation { may_be_disturbed: false, is_isolated: false, ..ANY_OPINION };
+    assert_eq!(pending(&history, situation), [Plain, InRealTime]);
+    history.add(Purpose::Opinion(Plain), Shown::Pass);
+    assert_eq!(verdict(&history).result, TestResult::Flaky);
+}
+
 fn purpose() -> impl Strategy<Value = Purpose> {
     let own = [Purpose::Sample, Purpose::Batch, Purpose::RealTime, Purpose::Saved, Purpose::Experiment];
     select([&own[..], &[Calm, OtherSeed, Plain, InRealTime].map(Purpose::Opinion)].concat())

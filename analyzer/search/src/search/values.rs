@@ -98,8 +98,9 @@ fn has_blamed_line(test: &Test, found: &Found) -> bool {
         return false;
     }
     let Some((report, index)) = found.finding() else { return true };
-    // The report may begin with a finding that blames no line. An error without a proven link to it only comes later.
-    let is_unexplained = report.groups().first().is_some_and(|first| report.findings[first.shown].blames_no_line());
+    // An error without a proven link to the failure need not have anything to do with it.
+    let is_unexplained =
+        report.groups_from_failure().first().is_some_and(|first| report.findings[first.shown].blames_no_line());
     // A rule of a service shows which request went wrong, but rarely the branch. In a scenario, the steps explain that.
     let is_symptom_in_service = report.findings[index].is_of_service() && !test.id.is_scenario();
     !is_unexplained && !is_symptom_in_service

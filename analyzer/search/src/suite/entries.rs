@@ -81,7 +81,8 @@ fn first_runs(context: &Context<'_>, id: &TestId) -> VecDeque<RunKind> {
 fn situation(context: &Context<'_>, id: &TestId) -> Situation {
     // The search itself tries other seeds, and keeps apart the tests that use files.
     Situation {
-        is_isolated: id.name.is_some() && context.target.sharing() != Sharing::Never,
+        // A run of the whole package would lack the steps of a scenario, so its pass would clear a real failure.
+        is_isolated: id.name.is_some() && !id.is_scenario() && context.target.sharing() != Sharing::Never,
         has_plain_build: context.target.session().is_go(),
         // A run in real time would lack the steps of a scenario.
         can_run_in_real_time: !id.is_scenario(),

@@ -3,6 +3,7 @@
 use std::io;
 
 use peerscope_format::filter::Filter;
+use peerscope_format::print::LongLines;
 use peerscope_report::prints::Selection;
 use terminal_size::{Width, terminal_size_of};
 
@@ -18,6 +19,9 @@ pub(crate) struct Lines {
     /// Print one column per peer
     #[arg(long)]
     columns: bool,
+    /// Print columns, and wrap a long line instead of cutting it
+    #[arg(long)]
+    wrap: bool,
     #[command(flatten)]
     filters: Filters,
 }
@@ -25,9 +29,19 @@ pub(crate) struct Lines {
 impl Lines {
     pub(crate) fn selection(&self) -> Result<Selection, Failure> {
         let mut selection = self.filters.selection()?;
-        selection.options.columns = self.columns;
-        selection.options.width = width();
+        let width = width();
+        selection.options.columns = self.has_columns();
+        selection.options.width = width.unwrap_or(DEFAULT_WIDTH);
+        selection.options.long_lines = match width {
+            _ if self.wrap => LongLines::Wrapped,
+            Some(_) => LongLines::Cut,
+            None => LongLines::Whole,
+        };
         Ok(selection)
+    }
+
+    fn has_columns(&self) -> bool {
+        self.columns || self.wrap
     }
 }
 
@@ -48,7 +62,7 @@ pub(crate) struct Live {
 impl Live {
     /// Returns `None` if no lines are wanted.
     pub(crate) fn selection(&self) -> Result<Option<Selection>, Failure> {
-        if self.log.is_none() && !self.lines.columns && !self.lines.filters.are_given() {
+        if self.log.is_none() && !self.lines.has_columns() && !self.lines.filters.are_given() {
             return Ok(None);
         }
         let mut selection = self.lines.selection()?;
@@ -82,9 +96,9 @@ fn wanted(text: &str) -> Result<Wanted, String> {
 }
 
 /// The width of the terminal. With a pager behind stdout, that is still the terminal of stderr.
-fn width() -> usize {
+fn width() -> Option<usize> {
     let of_variable = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
     let size = terminal_size_of(io::stdout()).or_else(|| terminal_size_of(io::stderr()));
     let of_terminal = size.map(|(Width(columns), _)| usize::from(columns));
-    of_variable.or(of_terminal).unwrap_or(DEFAULT_WIDTH).clamp(40, 1000)
+    of_variable.or(of_terminal).map(|width| width.clamp(40, 1000))
 }

@@ -9,12 +9,13 @@ spawn: app
 app: main.go
 	go build -o app .
 
+# Parallel runs share this folder, so each moves a file of its own.
 all: test
 	go build
 	cd .. && go -C "$(CURDIR)" build -o 'with space' .
 	GOBIN="$(CURDIR)/bin" go install
 	go test -c
-	go build -o new . && mv new moved
+	go build -o new$$$$ . && mv new$$$$ moved
 
 # Without the permission to execute it, the copy stays.
 copy: app

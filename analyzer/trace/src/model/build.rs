@@ -20,7 +20,7 @@ use super::naming::End;
 use super::present::Present;
 use super::scopes::{Interner, Scopes};
 use super::{
-    Correction, Dense, Event, EventId, EventsOf, PeerScope, Scope, Source, SourceId, SourceShape, Tables, Trace,
+    Correction, Dense, Event, EventId, EventsOf, Pairs, PeerScope, Scope, Source, SourceId, SourceShape, Tables, Trace,
 };
 use crate::parallel;
 
@@ -63,11 +63,13 @@ impl Draft {
             line_count: 0,
             lines: OnceLock::new(),
             has_terms: OnceLock::new(),
+            next_terms: OnceLock::new(),
             endings: OnceLock::new(),
             tables: Tables::default(),
             labeling: Default::default(),
             tasks: OnceLock::new(),
             edges: Edges::default(),
+            pairs: Pairs::default(),
             is_corrected: false,
             restarts: Vec::new(),
         };

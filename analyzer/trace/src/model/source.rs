@@ -1,6 +1,6 @@
 //! The files that a trace was read from.
 
-use peerscope_format::header::TraceHeader;
+use peerscope_format::header::{DECLARED_STATE, TraceHeader};
 use peerscope_format::value::Value;
 use peerscope_format::wire::Strings;
 
@@ -59,6 +59,11 @@ impl Source {
     /// before another task can see it.
     pub fn is_rewritten(&self) -> bool {
         self.is_go() || self.is_lab()
+    }
+
+    /// Whether the program has declared the state of its Raft, so that the recorder finds each change by itself.
+    pub fn has_declared_state(&self) -> bool {
+        self.header.meta(DECLARED_STATE) == Some(&true.into())
     }
 
     /// Whether the process has handed a callback to untracked code, which may run it at any time.

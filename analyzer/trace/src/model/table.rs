@@ -8,7 +8,7 @@ use std::hash::Hash;
 use std::marker::PhantomData;
 
 use peerscope_format::value::Id;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::id::Dense;
 
@@ -173,11 +173,7 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
 
     fn add(&mut self, scope: S, id: Id<'_>) -> I {
         let place = self.rows.len() as u32;
-        let id = match id {
-            Id::Number(number) => OwnedId::Number(number),
-            Id::Negative(number) => OwnedId::Negative(number),
-            Id::Text(text) => OwnedId::Text(self.texts.intern(text)),
-        };
+        let id = self.texts.own(id);
         let short = match id {
             OwnedId::Number(number) if number < LARGE.into() => number as u32,
             _ => {
@@ -205,7 +201,31 @@ impl<I: Dense, S: Copy + Eq + Hash> Table<I, S> {
     }
 }
 
+impl<I: Dense> Table<I, ()> {
+    /// A copy in which the first id of each twin has no row of its own, but names the row of the second.
+    pub(crate) fn joined(&self, twins: Vec<(Id<'_>, Id<'_>)>) -> Self {
+        let aliases: FxHashSet<_> = twins.iter().map(|(alias, _)| *alias).collect();
+        let mut table = Self::default();
+        for id in self.ids().map(|thing| self.id(thing)).filter(|id| !aliases.contains(id)) {
+            table.add((), id);
+        }
+        for (alias, id) in twins {
+            let row = table.intern((), id);
+            table.by_key.insert(((), table.texts.own(alias)), row.index() as u32);
+        }
+        table
+    }
+}
+
 impl Texts {
+    fn own(&mut self, id: Id<'_>) -> OwnedId {
+        match id {
+            Id::Number(number) => OwnedId::Number(number),
+            Id::Negative(number) => OwnedId::Negative(number),
+            Id::Text(text) => OwnedId::Text(self.intern(text)),
+        }
+    }
+
     fn intern(&mut self, text: &str) -> u32 {
         if let Some(&place) = self.places.get(text) {
             return place;

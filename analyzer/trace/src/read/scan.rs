@@ -4,6 +4,7 @@
 //! aligns the clocks, sorts the events, and collects the problems to report.
 
 mod interleave;
+mod pairing;
 
 use std::ops::Range;
 
@@ -186,6 +187,8 @@ impl Scan {
             problems.extend(gaps::lost(&trace, &problems));
             notes.extend(gaps::unknown_kinds(&trace));
         }
+        // These edges come last, because equal content does not show that two files are of one run.
+        trace.set_pairs(pairing::pairs(&trace, &problems));
         progress.reach(len).then_some(Reading { trace, problems, notes })
     }
 }

@@ -179,7 +179,7 @@ struct Machine {
 impl StateMachine<Add, ()> for Machine {
     fn apply_transition(&mut self, entry: Add) {
         self.applied += 1;
-        event!(self.peer, Apply { "index": self.applied, "digest": entry.0 });
+        event!(self.peer, Apply, index = self.applied, digest = entry.0);
         self.sum += entry.0;
         self.news.send(News::Sum(self.me, self.sum)).expect("the supervisor listens");
     }

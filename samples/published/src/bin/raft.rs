@@ -133,10 +133,17 @@ fn trace_sent(peer: &Observed, message: &Message) -> rpc::Id {
     let kind = message.get_msg_type();
     let grants = (kind == MessageType::MsgRequestVoteResponse).then_some(!message.reject);
     let confirms = (kind == MessageType::MsgAppendResponse).then_some(!message.reject);
-    event!(peer, MsgSend {
-        "msg": id, "method": format!("{kind:?}"), "to": message.to, "msg_term": message.term,
-        "granted": grants, "success": confirms, "index": confirms.map(|_| message.index),
-    });
+    event!(
+        peer,
+        MsgSend,
+        msg = id,
+        method = format!("{kind:?}"),
+        to = message.to,
+        msg_term = message.term,
+        granted = grants,
+        success = confirms,
+        index = confirms.map(|_| message.index)
+    );
     id
 }
 

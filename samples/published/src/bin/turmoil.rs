@@ -56,7 +56,7 @@ struct Client {
 impl Client {
     /// Sends a request to the store, and retries until it gets a response.
     async fn ask(&mut self, op: &str, key: &str, text: Option<&str>) -> io::Result<String> {
-        event!(Current, OpCall { "client": 1, "model": "kv", "op": op, "key": key, "args": text });
+        event!(Current, OpCall, client = 1, model = "kv", op = op, key = key, args = text);
         self.requests += 1;
         let request = [&self.requests.to_string(), op, key].into_iter().chain(text).collect::<Vec<_>>().join(" ");
         let answer = loop {
@@ -66,7 +66,7 @@ impl Client {
                 Err(_) => turmoil::repair("store", "client"),
             }
         };
-        event!(Current, OpReturn { "client": 1, "outcome": "ok", "result": (op == "get").then_some(&answer) });
+        event!(Current, OpReturn, client = 1, outcome = "ok", result = (op == "get").then_some(&answer));
         Ok(answer)
     }
 }

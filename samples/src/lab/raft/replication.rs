@@ -46,7 +46,7 @@ impl Raft {
             };
             state.next_index[peer] = state.match_index[peer] + 1;
         }
-        event!(state.peer, Progress { "of": peer, "next": state.next_index[peer], "match": state.match_index[peer] });
+        event!(state.peer, Progress, of = peer, next = state.next_index[peer], match = state.match_index[peer]);
         state.commit_what_a_majority_has();
     }
 

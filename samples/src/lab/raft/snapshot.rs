@@ -24,7 +24,7 @@ impl State {
         let last_term = self.log.term_of(last_index).unwrap();
         self.snapshot = Snapshot { last_index, last_term, state: self.state_machine.snapshot() };
         self.log.compact(last_index);
-        event!(self.peer, Snapshot { "last_index": last_index, "last_term": last_term, "how": "taken" });
+        event!(self.peer, Snapshot, last_index = last_index, last_term = last_term, how = "taken");
         self.persist();
     }
 
@@ -43,7 +43,7 @@ impl State {
         (self.commit_index, self.last_applied) = (last_index, last_index);
         self.log = Log::new(last_index, last_term, Vec::new());
         self.snapshot = snapshot;
-        event!(self.peer, Snapshot { "last_index": last_index, "last_term": last_term, "how": "installed" });
+        event!(self.peer, Snapshot, last_index = last_index, last_term = last_term, how = "installed");
         self.persist();
     }
 }

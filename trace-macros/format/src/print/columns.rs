@@ -1,4 +1,6 @@
 //! The layout with a column for each peer.
+//!
+//! A row has only one text, so that starts in its column and runs on to the right edge.
 
 use std::fmt::{Display, Write};
 
@@ -7,11 +9,7 @@ use super::{Line, level_label, without_line_end};
 use crate::escape::escape;
 use crate::filter::Level;
 
-/// Narrower columns would break nearly every word, so they overlap instead. That is possible because a row has only one text.
-const MIN_COLUMN: usize = 18;
-/// The width that overlapping columns try to give to each text.
-const OVERLAPPING_TEXT: usize = 36;
-/// Overlapping columns leave this much room for their headings, as in `peer 0`.
+/// Columns leave this much room for their headings, as in `peer 0`.
 const MIN_HEADING: usize = 6;
 /// With so many peers that a text would get less, the rows get wider than the terminal.
 const MIN_TEXT: usize = 12;
@@ -19,6 +17,20 @@ const MIN_TEXT: usize = 12;
 const RULE: char = '│';
 /// Starts the further rows of a wrapped line.
 const INDENT: &str = "  ";
+/// Ends a line that is cut.
+const ELLIPSIS: char = '…';
+
+/// What becomes of a line that reaches beyond the right edge.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum LongLines {
+    /// It loses its end.
+    #[default]
+    Cut,
+    /// It continues in further rows.
+    Wrapped,
+    /// It stays as it is, because a file has no edge.
+    Whole,
+}
 
 /// Prints lines in the columns of their peers. It repeats the headings whenever a peer is added.
 #[derive(Debug)]
@@ -26,6 +38,7 @@ pub struct Columns {
     time_heading: String,
     width: usize,
     has_color: bool,
+    long_lines: LongLines,
     /// Numbers in their order, and then names.
     peers: Vec<String>,
     has_headings: bool,
@@ -34,7 +47,20 @@ pub struct Columns {
 impl Columns {
     /// `time_heading` is as wide as the times below it. `width` is that of the terminal.
     pub fn new(time_heading: &str, width: usize, has_color: bool) -> Columns {
-        Columns { time_heading: time_heading.to_owned(), width, has_color, peers: Vec::new(), has_headings: false }
+        Columns {
+            time_heading: time_heading.to_owned(),
+            width,
+            has_color,
+            long_lines: LongLines::default(),
+            peers: Vec::new(),
+            has_headings: false,
+        }
+    }
+
+    /// Chooses what becomes of long lines.
+    #[must_use]
+    pub fn with_long_lines(self, long_lines: LongLines) -> Columns {
+        Columns { long_lines, ..self }
     }
 
     /// Gives a peer a column if it has none, and returns the number of that. Add the peers that are known before the
@@ -53,20 +79,26 @@ impl Columns {
         self.has_headings = false;
     }
 
-    /// Appends `line` to `out`, wrapped into its column. A line without a peer runs across all columns. `time` comes
-    /// first, and is not escaped.
+    /// Appends `line` to `out`, in its column. A line without a peer starts before all columns. `time` comes first, and
+    /// is not escaped.
     pub fn print(&mut self, time: impl Display, line: &Line<'_>, out: &mut String) {
+        self.print_repeated(time, line, 1, out);
+    }
+
+    /// As [`Columns::print`], for a line that stands for `count` equal ones.
+    pub fn print_repeated(&mut self, time: impl Display, line: &Line<'_>, count: usize, out: &mut String) {
         let column = line.peer.map(|peer| self.add_peer(peer));
         if !self.has_headings {
             self.print_headings(out);
         }
-        let width = if column.is_some() { self.width_of_text() } else { self.width_of_all() };
+        let mut text = text_of(line, count);
+        let rows = self.fit(&mut text, column.unwrap_or(0));
         let ink = match (line.level, line.peer) {
             (Some(Level::Error), _) => Ink::Error,
             (_, Some(peer)) => Ink::of_peer(peer),
             (_, None) => Ink::Strong,
         };
-        for (number, row) in wrap(&text_of(line), width).into_iter().enumerate() {
+        for (number, row) in rows.into_iter().enumerate() {
             Ink::Faint.paint(self.has_color, out, |out| {
                 // Writing to a `String` cannot fail.
                 let _ = match number {
@@ -84,6 +116,17 @@ impl Columns {
             });
             out.push('\n');
         }
+    }
+
+    /// Returns the rows of a text that starts in this column.
+    fn fit<'t>(&self, text: &'t mut String, column: usize) -> Vec<&'t str> {
+        let room = self.width_of_all().saturating_sub((self.gap() + 1) * column).max(MIN_TEXT);
+        match self.long_lines {
+            LongLines::Wrapped => return wrap(text, room),
+            LongLines::Cut => cut(text, room),
+            LongLines::Whole => {}
+        }
+        vec![text]
     }
 
     fn print_headings(&mut self, out: &mut String) {
@@ -109,25 +152,12 @@ impl Columns {
         self.width.saturating_sub(self.time_heading.len() + 2).max(MIN_TEXT)
     }
 
-    /// The room between two rules.
+    /// The room between two rules. The last column starts in the middle, so that each text has at least half the width.
     fn gap(&self) -> usize {
-        let count = self.peers.len().max(1);
-        let side_by_side = ((self.width_of_all() + 1) / count).saturating_sub(1);
-        if side_by_side >= MIN_COLUMN || count == 1 {
-            return side_by_side;
+        match self.peers.len() {
+            0 | 1 => self.width_of_all(),
+            count => (self.width_of_all().div_ceil(2) / (count - 1)).saturating_sub(1).max(MIN_HEADING),
         }
-        let overlapping = self.width_of_all().saturating_sub(OVERLAPPING_TEXT) / (count - 1);
-        overlapping.saturating_sub(1).max(MIN_HEADING)
-    }
-
-    /// The width of each text, which is the room after the last rule if the columns overlap.
-    fn width_of_text(&self) -> usize {
-        let gap = self.gap();
-        if gap >= MIN_COLUMN {
-            return gap;
-        }
-        let before_last = (gap + 1) * self.peers.len().saturating_sub(1);
-        self.width_of_all().saturating_sub(before_last).max(MIN_TEXT)
     }
 }
 
@@ -156,11 +186,15 @@ fn title_of(peer: &str, width: usize) -> String {
 
 /// The escaped text of a line. A column is narrow, so it gets only the levels that call for attention, and only the last
 /// part of a topic such as `my_raft::node::election`.
-fn text_of(line: &Line<'_>) -> String {
+fn text_of(line: &Line<'_>, count: usize) -> String {
     let mut text = String::new();
     if line.term.is_some() {
         line.push_term(&mut text);
         text.push(' ');
+    }
+    // The count comes before the message, whose end may be cut.
+    if count > 1 {
+        let _ = write!(text, "{count}× ");
     }
     if let Some(level @ (Level::Error | Level::Warn)) = line.level {
         let _ = write!(text, "{} ", level_label(level));
@@ -169,13 +203,21 @@ fn text_of(line: &Line<'_>) -> String {
         let _ = write!(text, "{}: ", topic.rsplit("::").next().unwrap_or(topic));
     }
     text.push_str(without_line_end(line.message));
-    escape(&text).into_owned()
+    escape(text.trim_end_matches(' ')).into_owned()
+}
+
+/// Shortens `text` to at most `width` cells.
+fn cut(text: &mut String, width: usize) {
+    if width_of(text) > width {
+        text.truncate(first_beyond(text, width - 1).unwrap_or(text.len()));
+        text.push(ELLIPSIS);
+    }
 }
 
 /// Breaks `text` into rows of at most `width` cells, at a space if there is one. Further rows leave room for [`INDENT`].
 fn wrap(text: &str, width: usize) -> Vec<&str> {
     let mut rows = Vec::new();
-    let mut rest = text.trim_end_matches(' ');
+    let mut rest = text;
     let mut room = width;
     while let Some(limit) = first_beyond(rest, room) {
         let is_at_space = rest[limit..].starts_with(' ');

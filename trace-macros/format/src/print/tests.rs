@@ -16,7 +16,11 @@ fn rows(lines: &[Line<'_>], has_color: bool) -> String {
 }
 
 fn columns(lines: &[Line<'_>], width: usize) -> String {
-    let mut columns = Columns::new(Seconds::HEADING, width, false);
+    columns_with(LongLines::default(), lines, width)
+}
+
+fn columns_with(long_lines: LongLines, lines: &[Line<'_>], width: usize) -> String {
+    let mut columns = Columns::new(Seconds::HEADING, width, false).with_long_lines(long_lines);
     let mut out = String::new();
     lines.iter().for_each(|line| columns.print(Seconds(241_900_000), line, &mut out));
     out
@@ -56,9 +60,7 @@ fn a_new_peer_gets_a_column_in_its_order_and_new_headings() {
     let expected = "     time │peer 10
     0.241 │t1 candidate
      time │peer 2             │peer 10
-    0.241 │t1 WARN vote:
-          │  refused, because
-          │  it has voted
+    0.241 │t1 WARN vote: refused, because it has …
     0.241 │                   │t1 leader
     0.241  disconnect of peer 10
 ";
@@ -66,23 +68,26 @@ fn a_new_peer_gets_a_column_in_its_order_and_new_headings() {
 }
 
 #[test]
-fn five_columns_overlap_in_a_narrow_terminal() {
+fn a_long_line_runs_to_the_edge_and_is_cut_wrapped_or_left_whole() {
     let lines = ["0", "1", "2", "3", "4", "0"].map(|peer| line(peer, "receives a vote from 0, and now has 2 of 5"));
-    let expected = "     time │peer 0 │peer 1 │peer 2 │peer 3 │peer 4
-    0.241 │       │       │       │       │t1 receives a vote from 0, and now
-          │       │       │       │       │  has 2 of 5
-    0.241 │t1 receives a vote from 0, and now
-          │  has 2 of 5
-";
-    let text = columns(&lines, 80);
-    assert!(text.ends_with(expected), "{text}");
+    let first = "    0.241 │t1 receives a vote from 0, and now has 2 of 5\n";
+    let last = "    0.241 │       │       │       │       │t1 receives a vote from 0, and now";
+    for (long_lines, end) in [
+        (LongLines::Cut, " h…"),
+        (LongLines::Wrapped, "\n          │       │       │       │       │  has 2 of 5"),
+        (LongLines::Whole, " has 2 of 5"),
+    ] {
+        let text = columns_with(long_lines, &lines, 80);
+        assert!(text.ends_with(&format!("{last}{end}\n{first}")), "{text}");
+    }
 }
 
 #[test]
-fn wide_characters_stay_in_their_column() {
-    let text = columns(&[line("0", "节点开始选举并请求投票")], 23);
+fn wide_characters_stay_within_the_edge() {
+    let lines = [line("0", "节点开始选举并请求投票")];
+    assert_eq!(columns(&lines, 23), "     time │peer 0\n    0.241 │t1 节点开始…\n");
     assert_eq!(
-        text,
+        columns_with(LongLines::Wrapped, &lines, 23),
         "     time │peer 0\n    0.241 │t1\n          │  节点开始选\n          │  举并请求投\n          │  票\n"
     );
 }
@@ -107,8 +112,15 @@ proptest! {
     }
 
     #[test]
-    fn wrapping_loses_only_spaces_and_fits_the_terminal(message in "[ a-cé节]{0,90}", width in 50_usize..170) {
+    fn a_line_takes_one_row_of_the_terminal(message in "[ a-cé节]{0,190}", width in 50_usize..170) {
         let text = columns(&[line("0", ""), line("1", ""), line("2", &message)], width);
+        prop_assert_eq!(text.lines().count(), 6, "three lines, each after new headings");
+        prop_assert!(text.lines().all(|row| row.chars().count() + row.matches('节').count() <= width));
+    }
+
+    #[test]
+    fn wrapping_loses_only_spaces_and_fits_the_terminal(message in "[ a-cé节]{0,90}", width in 50_usize..170) {
+        let text = columns_with(LongLines::Wrapped, &[line("0", ""), line("1", ""), line("2", &message)], width);
         let cells = String::from_iter(text.lines().skip(5).filter_map(|row| row.rsplit('│').next()));
         prop_assert_eq!(cells.replace(' ', ""), format!("t1{}", message.replace(' ', "")));
         prop_assert!(text.lines().all(|row| row.chars().count() + row.matches('节').count() <= width));

@@ -43,7 +43,7 @@ pub(super) const EVENTS: &[Contender] = &[
             let _in = peer.enter();
             Ok(bench.run(USUAL, |number| {
                 let [of, _, next, size] = integers(number);
-                event!(peer, Progress { "of": of, "next": next, "match": size });
+                event!(peer, Progress, of = of, next = next, match = size);
             }))
         },
     },
@@ -62,7 +62,7 @@ pub(super) const EVENTS: &[Contender] = &[
             let _in = peer.enter();
             Ok(bench.run(USUAL, |number| {
                 let [of, _, next, size] = integers(number);
-                event!(peer, "chain.forward" { "of": of, "next": next, "match": size });
+                event!(peer, "chain.forward", of = of, next = next, match = size);
             }))
         },
     },
@@ -81,7 +81,7 @@ pub(super) const EVENTS: &[Contender] = &[
             let _in = peer.enter();
             Ok(bench.run(USUAL, |number| {
                 let [of, _, next, size] = integers(number);
-                event!(peer, Progress { "of": of; "txn": next, "size": size });
+                event!(peer, Progress, of = of; txn = next, size = size);
             }))
         },
     },

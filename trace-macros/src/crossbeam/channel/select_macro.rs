@@ -90,7 +90,7 @@ macro_rules! __crossbeam_cases {
         $default:tt []
     ) => {{
         let mut select = $crate::crossbeam::channel::Select::$new();
-        $( let $index = select.$operation($handle); )*
+        $( let $index = $crate::crossbeam::channel::Select::$operation(&mut select, $handle); )*
         $crate::__crossbeam_cases!(
             @select select $default [$({$operation $handle $index $value $result $body})*]
         )
@@ -99,19 +99,23 @@ macro_rules! __crossbeam_cases {
     // Everything that borrows the channels is moved before a body runs, so that the body can borrow their owner
     // mutably.
     (@select $select:ident [] $cases:tt) => {{
-        let selected = { $select }.select();
+        let selected = $crate::crossbeam::channel::Select::select(&mut { $select });
         $crate::__crossbeam_cases!(@complete selected $cases)
     }};
     (@select $select:ident [() ($default:expr)] $cases:tt) => {
-        $crate::__crossbeam_cases!(@or_default ({ $select }.try_select()) ($default) $cases)
+        $crate::__crossbeam_cases!(
+            @or_default ($crate::crossbeam::channel::Select::try_select(&mut { $select })) ($default) $cases
+        )
     };
     (@select $select:ident [($timeout:expr) ($default:expr)] $cases:tt) => {
-        $crate::__crossbeam_cases!(@or_default ({ $select }.select_timeout($timeout)) ($default) $cases)
+        $crate::__crossbeam_cases!(
+            @or_default ($crate::crossbeam::channel::Select::select_timeout(&mut { $select }, $timeout)) ($default) $cases
+        )
     };
     (@or_default ($attempt:expr) ($default:expr) $cases:tt) => {{
         let attempt = $attempt;
         // Avoid `match`, which would move out of only a part of `attempt`.
-        if attempt.is_ok() {
+        if ::core::result::Result::is_ok(&attempt) {
             let selected = ::core::result::Result::unwrap(attempt);
             $crate::__crossbeam_cases!(@complete selected $cases)
         } else {
@@ -123,8 +127,8 @@ macro_rules! __crossbeam_cases {
     (@complete $selected:ident
         [$({$operation:ident $handle:ident $index:ident ($($value:expr)?) ($result:pat) ($body:expr)})*]
     ) => {
-        $( if $selected.index() == $index {
-            let $result = $selected.$operation($handle $(, $value)?);
+        $( if $crate::crossbeam::channel::SelectedOperation::index(&$selected) == $index {
+            let $result = $crate::crossbeam::channel::SelectedOperation::$operation($selected, $handle $(, $value)?);
             $body
         } else )* {
             ::core::unreachable!("it is the index of a case")

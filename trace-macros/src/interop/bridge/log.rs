@@ -7,7 +7,8 @@ use log::kv::{Error, Key, Value, VisitSource, VisitValue};
 use log::{LevelFilter, Log, Metadata, Record, SetLoggerError};
 
 use super::{KeyValues, LogRecord, Place, is_wanted, record_entry};
-use crate::recording::arg::Formatted;
+use crate::interop::mirror::is_mirroring;
+use crate::recording::arg::{FormatsOnce, Formatted};
 use peerscope_format::filter::Level;
 
 /// Records messages from the `log` crate.
@@ -75,7 +76,7 @@ impl LogBridge {
     }
 
     fn wants(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.level() <= self.level && is_wanted(level(metadata.level()), metadata.target())
+        metadata.level() <= self.level && !is_mirroring() && is_wanted(level(metadata.level()), metadata.target())
     }
 }
 
@@ -85,6 +86,7 @@ impl Log for LogBridge {
     }
 
     fn log(&self, record: &Record<'_>) {
+        let message = FormatsOnce::new(*record.args());
         if self.wants(record.metadata()) {
             let place = match (record.file_static(), record.line(), record.module_path_static()) {
                 (Some(file), Some(line), Some(module)) if module == record.target() => {
@@ -93,12 +95,12 @@ impl Log for LogBridge {
                 _ => Place::Somewhere { file: record.file(), line: record.line() },
             };
             let entry =
-                LogRecord { level: level(record.level()), topic: record.target(), message: *record.args(), place };
+                LogRecord { level: level(record.level()), topic: record.target(), message: message.text(), place };
             // A value that cannot be visited is left out.
             record_entry(&entry, |values| drop(record.key_values().visit(&mut Each(values))));
         }
         if let Some(other) = self.other.as_ref().filter(|other| other.enabled(record.metadata())) {
-            other.log(record);
+            other.log(&record.to_builder().args(format_args!("{message}")).build());
         }
     }
 

@@ -6,7 +6,7 @@ use peerscope_format::filter::Level;
 use slog::{Drain, KV as _, Key, Never, OwnedKVList, Record, Serializer};
 
 use super::{KeyValues, LogRecord, Place, is_wanted, record_entry};
-use crate::recording::arg::Formatted;
+use crate::recording::arg::{FormatsOnce, Formatted};
 
 /// Records `slog` messages, with the key-value pairs of both the logger and the record.
 ///
@@ -34,7 +34,8 @@ impl Drain for SlogDrain {
         } else {
             Place::Somewhere { file: Some(record.file()), line: Some(record.line()) }
         };
-        record_entry(&LogRecord { level: level(record.level()), topic, message: *record.msg(), place }, |collected| {
+        let message = FormatsOnce::new(*record.msg());
+        record_entry(&LogRecord { level: level(record.level()), topic, message: message.text(), place }, |collected| {
             let mut each = Each(collected);
             // A value that cannot be serialized is left out.
             let _ = record.kv().serialize(record, &mut each);

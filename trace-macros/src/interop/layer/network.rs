@@ -15,8 +15,8 @@ use peerscope_format::vocabulary::Kind;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Metadata};
 
-use super::peers::scope_of;
 use crate::recording::arg::{Arg, constant, source_line};
+use crate::recording::context::named::scope_of;
 use crate::recording::context::peer::{Peer, PeerId};
 use crate::recording::context::scope::Scope;
 use crate::recording::recorder::{Form, Recorder, append};

@@ -3,13 +3,13 @@
 //! An event belongs to the peer that is named by the innermost enclosing span with that field.
 
 use std::fmt;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use tracing::field::{Field, Visit};
 
-use crate::recording::context::peer::{Peer, PeerId};
-use crate::recording::context::scope::{self, Scope};
-use crate::recording::globals::span_peers;
+use crate::recording::context::named::scope_of;
+use crate::recording::context::peer::PeerId;
+use crate::recording::context::scope::Scope;
 
 /// The peer of a span. Nested spans that name no peer inherit it.
 #[derive(Clone)]
@@ -20,24 +20,6 @@ pub(super) fn peer_of(name: &'static str, record: impl FnOnce(&mut dyn Visit)) -
     let mut found = Named { name, peer: None };
     record(&mut found);
     found.peer.map(|peer| SpanPeer(scope_of(peer)))
-}
-
-/// Returns the scope of the running peer with this id. A peer that is known only from spans gets one shared scope too,
-/// so that all of its events are attributed to the same peer.
-pub(super) fn scope_of(id: PeerId) -> Arc<Scope> {
-    if let Some(peer) = Peer::running(id.clone()) {
-        return peer.scope();
-    }
-    let around = scope::current();
-    let (test, cluster) = around.map_or((None, None), |around| (around.test.clone(), around.cluster.clone()));
-    let key = format!("{test:?} {cluster:?} {id:?}");
-    let mut known = span_peers();
-    if let Some(scope) = known.get(&key).and_then(Weak::upgrade) {
-        return scope;
-    }
-    let scope = Arc::new(Scope::new(test, cluster, Some(id.into()), 0));
-    known.insert(key, Arc::downgrade(&scope));
-    scope
 }
 
 /// A visitor that finds one field by name.

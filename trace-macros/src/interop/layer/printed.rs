@@ -7,6 +7,7 @@ use tracing::Event;
 use tracing::field::{Field, Visit};
 
 use super::{is_from_log, level};
+use crate::recording::arg::newtype;
 use crate::recording::context::scope::Scope;
 use crate::recording::printer::{Printer, Text};
 use crate::recording::span_fields::SpanFields;
@@ -17,12 +18,15 @@ pub(super) struct Printed {
     /// Whether `tracing-log` has converted it. The target and the source line are then in fields.
     is_from_log: bool,
     log_target: Option<String>,
+    /// The text of each value that needed formatting, so that the trace does not format it again.
+    pub(super) texts: Vec<String>,
 }
 
 impl Printed {
     pub(super) fn of(event: &Event<'_>, spans: Option<&SpanFields>) -> Printed {
         let text = Text::new(format_args!(""));
-        let mut printed = Printed { text, is_from_log: is_from_log(event.metadata()), log_target: None };
+        let mut printed =
+            Printed { text, is_from_log: is_from_log(event.metadata()), log_target: None, texts: Vec::new() };
         event.record(&mut printed);
         if let Some(spans) = spans {
             printed.text.span_fields(spans, |name| event.metadata().fields().field(name).is_some());
@@ -62,12 +66,8 @@ impl Visit for Printed {
         self.value(field, ValueRef::Text(value));
     }
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        if field.name() == "message" {
-            return self.text.message(format_args!("{value:?}"));
-        }
-        let mut text = String::new();
-        // If the user's `Debug` fails, the partial text is kept.
-        let _ = fmt::write(&mut text, format_args!("{value:?}"));
+        let text = newtype::text(format_args!("{value:?}"));
         self.value(field, ValueRef::Text(&text));
+        self.texts.push(text);
     }
 }

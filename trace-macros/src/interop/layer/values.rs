@@ -3,13 +3,16 @@
 //! This happens in a buffer, before the record begins, because a field's `Debug` implementation is user code and may
 //! itself log.
 
+use std::borrow::Cow;
 use std::cell::Cell;
 use std::fmt;
 use std::fmt::Write as _;
 
+use peerscope_format::print::template_of;
 use peerscope_format::shape::{Encoding, Field as ShapeField};
 use peerscope_format::value::put_text;
 use peerscope_format::varint::{self, Sink, put_u64, zigzag};
+use tracing::Event;
 use tracing::field::{Field, Visit};
 
 use crate::recording::arg::shorten::{Digest, KEPT};
@@ -21,6 +24,7 @@ pub(super) const MAX_VALUES: usize = 16 << 10;
 /// The values of one event or span.
 #[derive(Default)]
 pub(super) struct Values {
+    /// The message, as a template.
     pub(super) message: String,
     /// One value for each field of the event, in field order.
     values: Vec<Value>,
@@ -153,18 +157,60 @@ impl Visit for Values {
         self.value(field, Layout::Bool, u64::from(value));
     }
     fn record_str(&mut self, field: &Field, value: &str) {
-        if field.name() == "message" { self.message.push_str(value) } else { self.text(field, value) }
+        if field.name() == "message" { self.message.push_str(&template_of(value)) } else { self.text(field, value) }
     }
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         if field.name() == "message" {
+            let start = self.message.len();
             write_shortened(&mut self.message, value);
+            // Shortening may have cut into an earlier `message` of the same event.
+            if let Some(Cow::Owned(template)) = self.message.get(start..).map(template_of) {
+                self.message.replace_range(start.., &template);
+            }
             return;
         }
         self.with_text(value, |values, text| values.text(field, text));
     }
 }
 
+/// Collects an event whose values the printer has formatted already.
+struct Reusing<'v> {
+    values: &'v mut Values,
+    texts: std::slice::Iter<'v, String>,
+}
+
+impl Visit for Reusing<'_> {
+    fn record_f64(&mut self, field: &Field, value: f64) {
+        self.values.record_f64(field, value);
+    }
+    fn record_i64(&mut self, field: &Field, value: i64) {
+        self.values.record_i64(field, value);
+    }
+    fn record_u64(&mut self, field: &Field, value: u64) {
+        self.values.record_u64(field, value);
+    }
+    fn record_bool(&mut self, field: &Field, value: bool) {
+        self.values.record_bool(field, value);
+    }
+    fn record_str(&mut self, field: &Field, value: &str) {
+        self.values.record_str(field, value);
+    }
+    fn record_debug(&mut self, field: &Field, _: &dyn fmt::Debug) {
+        self.values.record_str(field, self.texts.next().map_or("", String::as_str));
+    }
+}
+
 impl Values {
+    /// Collects the values of `event`. `texts` is empty, or has the text of each value that needs formatting.
+    #[inline(always)]
+    pub(super) fn collect(&mut self, event: &Event<'_>, texts: &[String]) {
+        if texts.is_empty() {
+            event.record(self);
+        } else {
+            event.record(&mut Reusing { values: self, texts: texts.iter() });
+        }
+    }
+
     /// Formats `value` into a reused buffer, and passes the text to `run`.
     fn with_text(&mut self, value: &dyn fmt::Debug, run: impl FnOnce(&mut Values, &str)) {
         let mut text = std::mem::take(&mut self.text);

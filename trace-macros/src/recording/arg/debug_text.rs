@@ -82,7 +82,7 @@ impl<'a> Compound<'a> {
 }
 
 /// Returns the text without its quotes, if it is a short name such as `term`, `Heartbeat` or `"request-vote"`.
-pub(crate) fn name_in(text: &str) -> Option<&str> {
+fn name_in(text: &str) -> Option<&str> {
     const LONGEST: usize = 64;
     let name = unquoted(text.trim());
     let is_part = |letter: char| letter.is_alphanumeric() || matches!(letter, '_' | '-');

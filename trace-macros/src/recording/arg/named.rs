@@ -10,13 +10,26 @@ use peerscope_format::value::Id;
 
 #[cfg(feature = "tracing")]
 use super::decoded::Decoded;
-use super::{Arg, Formatted};
+use super::{Arg, FormatsOnce};
 
 /// Wraps a named value of an event. The macros call the methods on `&Named`. For [`Typed`] types, the method of
 /// [`TypedArg`] matches directly and returns the value itself. Other types match only after the compiler adds a
 /// reference, which selects [`FormattedArg`].
 #[derive(Debug)]
 pub struct Named<'a, T: ?Sized>(pub &'a T);
+
+/// A result that a macro dereferences, because for other types the same method returns a reference. The hot path then
+/// has nothing to drop, and no second reference to keep in memory.
+#[derive(Debug)]
+pub struct Owned<T>(pub(crate) T);
+
+impl<T> std::ops::Deref for Owned<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.0
+    }
+}
 
 /// Types that are recorded and mirrored as they are.
 #[cfg(feature = "tracing")]
@@ -35,14 +48,14 @@ impl<T: Typed + ?Sized> Typed for &T {}
 /// The methods that are selected for [`Typed`] values.
 pub trait TypedArg<'a, T: ?Sized> {
     /// Returns the value itself, without formatting `text`.
-    fn peerscope_arg(&self, text: fmt::Arguments<'_>) -> &'a T;
+    fn peerscope_once(&self, text: fmt::Arguments<'_>) -> &'a T;
     /// The same, for the copy of the event that goes to `tracing`.
     fn peerscope_mirror(&self, text: fmt::Arguments<'_>) -> &'a T;
 }
 
 impl<'a, T: Typed + ?Sized> TypedArg<'a, T> for Named<'a, T> {
     #[inline]
-    fn peerscope_arg(&self, _text: fmt::Arguments<'_>) -> &'a T {
+    fn peerscope_once(&self, _text: fmt::Arguments<'_>) -> &'a T {
         self.0
     }
     #[inline]
@@ -53,8 +66,8 @@ impl<'a, T: Typed + ?Sized> TypedArg<'a, T> for Named<'a, T> {
 
 /// The fallback methods for all other values.
 pub trait FormattedArg {
-    /// Formats the value as its placeholder in the template specifies.
-    fn peerscope_arg(&self, text: fmt::Arguments<'_>) -> Formatted;
+    /// Returns `text`, which is the value as its placeholder in the template specifies.
+    fn peerscope_once<'t>(&self, text: fmt::Arguments<'t>) -> Owned<FormatsOnce<'t>>;
     /// The same, for the copy of the event that goes to `tracing`.
     #[cfg(feature = "tracing")]
     fn peerscope_mirror<'t>(&self, text: fmt::Arguments<'t>) -> tracing::field::DisplayValue<fmt::Arguments<'t>>;
@@ -62,8 +75,8 @@ pub trait FormattedArg {
 
 impl<T: ?Sized> FormattedArg for &Named<'_, T> {
     #[inline]
-    fn peerscope_arg(&self, text: fmt::Arguments<'_>) -> Formatted {
-        Formatted::new(text)
+    fn peerscope_once<'t>(&self, text: fmt::Arguments<'t>) -> Owned<FormatsOnce<'t>> {
+        Owned(FormatsOnce::new(text))
     }
     #[cfg(feature = "tracing")]
     #[inline]

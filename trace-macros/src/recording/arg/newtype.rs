@@ -308,7 +308,8 @@ fn shown<T: ?Sized>(debug: Option<&dyn Debug>, display: Option<&dyn Display>) ->
 
 /// As `format!`, which panics if the user's implementation fails.
 pub(crate) fn text(arguments: fmt::Arguments<'_>) -> String {
-    let mut text = String::new();
+    // Most texts fit, and growing a string costs more than formatting them.
+    let mut text = String::with_capacity(128);
     let _ = text.write_fmt(arguments);
     text
 }

@@ -87,16 +87,22 @@ impl fmt::Debug for Formatted {
 impl Formatted {
     /// Formats `arguments`.
     pub fn new(arguments: fmt::Arguments<'_>) -> Self {
-        let mut text = Prepared::begin();
-        // If the user's `Display` fails, the partial text is kept. If it panics, dropping `text` frees the range.
-        let mut append = Append { start: text.start, digest: None };
-        let _ = append.write_fmt(arguments);
-        append.finish();
-        text.end = Prepared::len();
-        Formatted(text)
+        Formatted::with_whole_text(arguments, false).0
     }
 
-    fn with<R>(&self, run: impl FnOnce(&str) -> R) -> R {
+    /// Formats `arguments`. If the result lacks part of the text, and that `is_needed`, it also returns the whole.
+    pub(super) fn with_whole_text(arguments: fmt::Arguments<'_>, is_needed: bool) -> (Self, Option<String>) {
+        let mut text = Prepared::begin();
+        // If the user's `Display` fails, the partial text is kept. If it panics, dropping `text` frees the range.
+        let mut append = Append { start: text.start, digest: None, whole: is_needed.then(String::new) };
+        let _ = append.write_fmt(arguments);
+        let whole = append.whole.take().filter(|whole| !whole.is_empty());
+        append.finish();
+        text.end = Prepared::len();
+        (Formatted(text), whole)
+    }
+
+    pub(super) fn with<R>(&self, run: impl FnOnce(&str) -> R) -> R {
         // Only whole `str` pieces were appended, so the bytes are valid UTF-8.
         self.0.with(|bytes| run(std::str::from_utf8(bytes).unwrap_or_default()))
     }
@@ -173,22 +179,31 @@ struct Append {
     start: usize,
     /// That of the whole text, once it is too long.
     digest: Option<Digest>,
+    /// The whole text, if that is needed. It stays empty as long as the buffer has all of it.
+    whole: Option<String>,
 }
 
 impl fmt::Write for Append {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         if let Some(digest) = &mut self.digest {
             digest.add(text.as_bytes());
+            self.keep(text);
             return Ok(());
         }
-        Prepared::extend(|buffer| {
+        let has_buffer = Prepared::extend(|buffer| {
             let written = buffer.get(self.start..).unwrap_or_default();
             let room = MAX_TEXT.saturating_sub(written.len());
             if text.len() > room {
                 self.digest.insert(Digest::of(written)).add(text.as_bytes());
+                self.keep(std::str::from_utf8(written).unwrap_or_default());
+                self.keep(text);
             }
             buffer.extend_from_slice(&text.as_bytes()[..text.floor_char_boundary(room)]);
         });
+        // A thread that is being torn down can still print.
+        if !has_buffer {
+            self.keep(text);
+        }
         // Never return an error. A `Display` implementation may unwrap the result, because writing to a `String` cannot
         // fail.
         Ok(())
@@ -196,6 +211,12 @@ impl fmt::Write for Append {
 }
 
 impl Append {
+    fn keep(&mut self, text: &str) {
+        if let Some(whole) = &mut self.whole {
+            whole.push_str(text);
+        }
+    }
+
     /// Shortens the text as if it had come in one piece.
     fn finish(self) {
         let Some(digest) = self.digest else { return };

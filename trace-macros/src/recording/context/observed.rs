@@ -6,6 +6,8 @@
 use std::panic::Location;
 
 use super::peer::{Called, InScope, Peer, PeerId, ScopeRef, TermArg};
+#[cfg(feature = "record")]
+use super::section::Section;
 use crate::{commit, role, term, vote};
 
 /// Records a peer that another library runs, from repeated observations of its state, such as its messages or metrics.
@@ -20,7 +22,7 @@ use crate::{commit, role, term, vote};
 ///     node.role(if status.leads { "leader" } else { "follower" });
 ///     node.commit(status.commit);
 /// }
-/// peerscope::dprintf!(node, "it is a peer like others");
+/// peerscope::dprintf!(&node, "it is a peer like others");
 /// ```
 #[derive(Debug)]
 pub struct Observed {
@@ -62,13 +64,23 @@ impl Observed {
 
     /// Sets a term and vote that are already recorded.
     pub(crate) fn assume(&mut self, term: u64, vote: Option<PeerId>) {
-        (self.term, self.vote) = (Some(term), vote);
+        (self.term, self.role, self.vote) = (Some(term), None, vote);
     }
 
     pub(crate) fn term_at(&mut self, term: impl TermArg, caller: &'static Location<'static>) {
         if self.term != Some(term.number()) {
             (self.term, self.role, self.vote) = (Some(term.number()), None, None);
             term!(Called::new(&self.peer, caller), term);
+        }
+    }
+
+    /// As [`Observed::term_at`], for a term that has changed at some time in `section`, if that is known.
+    #[cfg(feature = "record")]
+    pub(crate) fn term_in(&mut self, section: Option<Section>, term: u64, caller: &'static Location<'static>) {
+        let Some(section) = section else { return self.term_at(term, caller) };
+        if self.term != Some(term) {
+            (self.term, self.role, self.vote) = (Some(term), None, None);
+            section.record_term(&Called::new(&self.peer, caller), term);
         }
     }
 
@@ -100,7 +112,7 @@ impl Observed {
 
     /// Records a vote that has kept its value from an earlier term.
     pub(crate) fn unchanged_vote_at(&mut self, candidate: PeerId, caller: &'static Location<'static>) {
-        vote!(Called::new(&self.peer, caller), candidate.as_id(); "unchanged": true);
+        vote!(Called::new(&self.peer, caller), candidate.as_id(); unchanged = true);
         self.vote = Some(candidate);
     }
 
@@ -122,6 +134,9 @@ impl Observed {
 }
 
 impl InScope for Observed {
+    fn __peer(&self) -> Option<Peer> {
+        Some(self.peer().clone())
+    }
     #[inline]
     fn with_scope<R>(&self, run: impl FnOnce(ScopeRef<'_>) -> R) -> R {
         self.peer.with_scope(run)

@@ -54,6 +54,18 @@ impl Peer {
         scope::current().filter(|scope| scope.peer.is_some()).map(|scope| Peer { scope })
     }
 
+    /// The members with which it was started.
+    pub(crate) fn members(&self) -> Vec<PeerId> {
+        self.scope.members.iter().cloned().map(PeerId).collect()
+    }
+
+    /// The running peer of a process that has started no other.
+    pub(crate) fn only_one() -> Option<Peer> {
+        let latest = latest();
+        let (_, scope) = latest.values().next()?;
+        if latest.len() == 1 { scope.upgrade().map(|scope| Peer { scope }) } else { None }
+    }
+
     /// Starts an incarnation of the peer `id` (a number or a short string) in the thread's current test. A second call
     /// with the same id in one test records a restart, as incarnation 1.
     #[track_caller]
@@ -247,7 +259,9 @@ impl PeerBuilder {
         let (peer, incarnation) = {
             let mut latest = latest();
             let incarnation = latest.get(&key).map_or(0, |(incarnation, _)| incarnation + 1);
-            let scope = Arc::new(Scope::new(test, self.cluster, Some(self.id), incarnation));
+            let mut scope = Scope::new(test, self.cluster, Some(self.id), incarnation);
+            scope.members.clone_from(&self.members);
+            let scope = Arc::new(scope);
             latest.insert(key, (incarnation, Arc::downgrade(&scope)));
             (Peer { scope }, incarnation)
         };
@@ -299,6 +313,10 @@ fn as_id(value: &Value) -> Id<'_> {
 }
 
 /// The first argument of the event macros: a [`Peer`], a reference to one, [`Current`] or a [`Test`](crate::Test).
+#[diagnostic::on_unimplemented(
+    message = "expected a peer as the first argument, found `{Self}`",
+    label = "pass a `Peer`, or `peerscope::Current` for the peer that `start!` has entered"
+)]
 pub trait InScope {
     /// Runs `run` with the scope.
     #[doc(hidden)]
@@ -309,6 +327,46 @@ pub trait InScope {
     #[inline]
     fn caller(&self) -> Option<&'static Location<'static>> {
         None
+    }
+
+    /// The term that the peer's declared state has now, which may not be recorded yet.
+    #[doc(hidden)]
+    #[inline]
+    fn exact_term(&self) -> Option<u64> {
+        None
+    }
+
+    /// The peer, if this stands for one.
+    #[doc(hidden)]
+    fn __peer(&self) -> Option<Peer> {
+        None
+    }
+}
+
+/// The first argument of a macro.
+#[derive(Debug)]
+pub struct First<'a, P>(pub &'a P);
+
+/// Passes on a first argument that is a peer. Method resolution prefers this, which needs no reference.
+pub trait IsPeer<'a, P> {
+    /// Returns it.
+    fn peerscope_first(self) -> &'a P;
+}
+
+impl<'a, P: InScope> IsPeer<'a, P> for First<'a, P> {
+    #[inline(always)]
+    fn peerscope_first(self) -> &'a P {
+        self.0
+    }
+}
+
+impl<P> First<'_, P> {
+    /// The choice for any other type, which does not compile. Its result causes no further errors in the expansion.
+    pub fn peerscope_first(&self) -> &'static Current
+    where
+        P: InScope,
+    {
+        &Current
     }
 }
 
@@ -331,6 +389,9 @@ impl InScope for Peer {
     fn with_scope<R>(&self, run: impl FnOnce(ScopeRef<'_>) -> R) -> R {
         run(ScopeRef(&self.scope))
     }
+    fn __peer(&self) -> Option<Peer> {
+        Some(self.clone())
+    }
 }
 
 impl<T: InScope + ?Sized> InScope for &T {
@@ -341,6 +402,9 @@ impl<T: InScope + ?Sized> InScope for &T {
     #[inline]
     fn caller(&self) -> Option<&'static Location<'static>> {
         T::caller(self)
+    }
+    fn __peer(&self) -> Option<Peer> {
+        T::__peer(self)
     }
 }
 
@@ -367,6 +431,9 @@ impl<P: InScope> InScope for Called<P> {
     fn caller(&self) -> Option<&'static Location<'static>> {
         Some(self.caller)
     }
+    fn __peer(&self) -> Option<Peer> {
+        self.peer.__peer()
+    }
 }
 
 impl Current {
@@ -384,6 +451,9 @@ impl InScope for Current {
     #[inline]
     fn with_scope<R>(&self, run: impl FnOnce(ScopeRef<'_>) -> R) -> R {
         scope::with_current(|scope| run(ScopeRef(scope)))
+    }
+    fn __peer(&self) -> Option<Peer> {
+        Peer::entered()
     }
 }
 

@@ -10,7 +10,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::marker::PhantomData;
 use std::ops::Deref;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 
 use peerscope_format::value::{Id, Value};
 use peerscope_format::wire::Context;
@@ -29,12 +29,18 @@ pub(crate) struct Scope {
     pub(crate) cluster: Option<Value>,
     pub(crate) peer: Option<Value>,
     pub(crate) incarnation: u64,
+    /// The members with which the peer was started.
+    pub(crate) members: Vec<Value>,
     /// The current term plus 1, or 0 if it is unknown.
     term: AtomicU64,
     /// The id of its context in the trace, once it has one.
     context: AtomicU32,
     /// A hash of the role and the term that were printed last.
     printed_role: AtomicU64,
+    /// Whether it has recorded the arrival of a message.
+    has_received: AtomicBool,
+    /// Whether it has sent a message since then.
+    has_answered: AtomicBool,
 }
 
 /// A context id that is never assigned.
@@ -47,17 +53,37 @@ static NOWHERE: Scope = Scope {
     cluster: None,
     peer: None,
     incarnation: 0,
+    members: Vec::new(),
     term: AtomicU64::new(0),
     context: AtomicU32::new(UNKNOWN),
     printed_role: AtomicU64::new(0),
+    has_received: AtomicBool::new(false),
+    has_answered: AtomicBool::new(false),
 };
+
+/// A store for each message would take the cache line of the term from the peer's other threads.
+fn raise(flag: &AtomicBool) {
+    if !flag.load(Ordering::Relaxed) {
+        flag.store(true, Ordering::Relaxed);
+    }
+}
 
 impl Scope {
     pub(crate) fn new(test: Option<Arc<str>>, cluster: Option<Value>, peer: Option<Value>, incarnation: u64) -> Self {
         static NEXT: AtomicU64 = AtomicU64::new(1);
-        let number = NEXT.fetch_add(1, Ordering::Relaxed);
-        let (term, context) = (AtomicU64::new(0), AtomicU32::new(UNKNOWN));
-        Scope { number, test, cluster, peer, incarnation, term, context, printed_role: AtomicU64::new(0) }
+        Scope {
+            number: NEXT.fetch_add(1, Ordering::Relaxed),
+            test,
+            cluster,
+            peer,
+            incarnation,
+            members: Vec::new(),
+            term: AtomicU64::new(0),
+            context: AtomicU32::new(UNKNOWN),
+            printed_role: AtomicU64::new(0),
+            has_received: AtomicBool::new(false),
+            has_answered: AtomicBool::new(false),
+        }
     }
 
     /// Returns a number that identifies this scope within the process.
@@ -81,6 +107,25 @@ impl Scope {
 
     pub(crate) fn forget_term(&self) {
         self.term.store(0, Ordering::Relaxed);
+    }
+
+    /// Whether the peer has begun to handle messages: the current task has received one, or the peer has answered one.
+    /// A message that another task has received may still be in a queue.
+    pub(crate) fn handles_messages(&self) -> bool {
+        let is_in_handler =
+            self.has_received.load(Ordering::Relaxed) && task::with_current(|task| task.has_received.get());
+        is_in_handler || self.has_answered.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn note_received(&self) {
+        task::with_current(|task| task.has_received.set(true));
+        raise(&self.has_received);
+    }
+
+    pub(crate) fn note_sent(&self) {
+        if self.has_received.load(Ordering::Relaxed) {
+            raise(&self.has_answered);
+        }
     }
 
     /// Notes the peer's role in its current term, and returns whether either has changed since the previous call.

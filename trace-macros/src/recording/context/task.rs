@@ -27,17 +27,19 @@ pub(crate) struct Task {
     id: Cell<u64>,
     /// The place in the trace file that stores what the task holds and waits for.
     slot: TaskSlot,
+    /// Whether it has recorded the arrival of a message.
+    pub(crate) has_received: Cell<bool>,
 }
 
 impl Task {
     /// Creates the task whose spawn was recorded with this `id`.
     pub(crate) const fn new(id: u64) -> Self {
-        Task { id: Cell::new(id), slot: TaskSlot::new() }
+        Task { id: Cell::new(id), slot: TaskSlot::new(), has_received: Cell::new(false) }
     }
 
     /// Creates a proxy that records events for task `id` from a thread that is not running it. It has no slot.
     pub(crate) const fn stand_in(id: u64) -> Self {
-        Task { id: Cell::new(id), slot: TaskSlot::none() }
+        Task { id: Cell::new(id), slot: TaskSlot::none(), has_received: Cell::new(false) }
     }
 
     #[inline]

@@ -7,7 +7,7 @@
 //! A test's own thread may never record anything. So every thread that is alive when such a peer starts counts as a
 //! possible test thread, until it proves not to be one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Mutex, PoisonError};
@@ -74,9 +74,10 @@ fn update(change: impl FnOnce(&mut Candidates)) {
     let (candidates, recorded) = &mut *STATE.lock().unwrap_or_else(PoisonError::into_inner);
     change(candidates);
     // An unnamed thread inherits its parent's name, but equal truncated names may be those of different tests.
-    let tests: BTreeSet<_> =
-        candidates.iter().map(|(id, name)| (name, (name.len() >= NAME_LIMIT).then_some(id))).collect();
-    let is_one = tests.len() <= 1 && (harness::only_test().is_some() || fs::exists("/proc/self/task").unwrap_or(false));
+    let mut tests = candidates.iter().map(|(id, name)| (name, (name.len() >= NAME_LIMIT).then_some(id)));
+    let first = tests.next();
+    let are_same = tests.all(|test| Some(test) == first);
+    let is_one = are_same && (harness::only_test().is_some() || fs::exists("/proc/self/task").unwrap_or(false));
     if recorded.replace(is_one) != Some(is_one) {
         meta(UNSCOPED_PEERS, if is_one { UNSCOPED_ONE_TEST } else { "unknown" });
     }

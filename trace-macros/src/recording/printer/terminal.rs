@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal, Write};
 
-use peerscope_format::print::wants_color;
+use peerscope_format::print::{Columns, LongLines, Seconds, wants_color};
 
 use crate::recording::context::harness::is_test_program;
 
@@ -29,10 +29,17 @@ pub(super) fn has_color() -> bool {
     wants_color(io::stderr().is_terminal() && !may_be_redirected)
 }
 
-/// The number of cells in a row.
-pub(super) fn width() -> usize {
+/// Returns empty columns that fit the terminal. `wraps` says whether a long line continues in further rows.
+pub(super) fn columns(wraps: bool, has_color: bool) -> Columns {
     let of_variable = std::env::var("COLUMNS").ok().and_then(|width| width.parse().ok());
-    of_variable.or_else(width_of_terminal).unwrap_or(DEFAULT_WIDTH).min(MAX_WIDTH)
+    let width = of_variable.or_else(width_of_terminal);
+    let long_lines = match width {
+        _ if wraps => LongLines::Wrapped,
+        Some(_) => LongLines::Cut,
+        None => LongLines::Whole,
+    };
+    let width = width.unwrap_or(DEFAULT_WIDTH).min(MAX_WIDTH);
+    Columns::new(Seconds::HEADING, width, has_color).with_long_lines(long_lines)
 }
 
 #[cfg(all(unix, feature = "record"))]

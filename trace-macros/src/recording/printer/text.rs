@@ -2,7 +2,8 @@
 
 use std::fmt::{self, Write};
 
-use peerscope_format::print::{TERM_FIELD, term_of};
+use peerscope_format::escape::without_colors;
+use peerscope_format::print::{TERM_FIELD, term_of, without_line_end};
 use peerscope_format::value::ValueRef;
 
 use crate::recording::span_fields::SpanFields;
@@ -26,26 +27,35 @@ impl Text {
         let fields = self.text.clone();
         self.text.clear();
         let _ = self.text.write_fmt(message);
-        // Many programs end each message with a line end.
-        self.text.truncate(self.text.trim_end_matches(['\n', '\r']).len());
+        // A recorded line is shown without colors of its own, too.
+        self.text = without_colors(std::mem::take(&mut self.text));
+        self.text.truncate(without_line_end(&self.text).len());
         if !fields.is_empty() {
             self.text.extend([" ", &fields]);
         }
     }
 
-    /// Appends a field. A `term` goes to the line's own column for terms instead.
+    /// Sets the term that the line states, which a field `term` then does not change.
+    pub(super) fn with_term(self, term: Option<u64>) -> Text {
+        Text { term, ..self }
+    }
+
+    /// Appends a field. The line's `term` goes to the column for terms instead.
     pub(crate) fn field(&mut self, name: &str, value: ValueRef<'_>) {
-        if name == TERM_FIELD && self.term.is_none() {
-            self.term = term_of(value);
-            if self.term.is_some() {
-                return;
-            }
+        if name == TERM_FIELD
+            && let Some(term) = term_of(value)
+            && *self.term.get_or_insert(term) == term
+        {
+            return;
         }
         let separator = if self.text.is_empty() { "" } else { " " };
         let needs_quotes = matches!(value, ValueRef::Text(text) if text.is_empty() || text.contains(' '));
         let quote = if needs_quotes { "\"" } else { "" };
         self.text.extend([separator, name, "=", quote]);
-        let _ = write!(self.text, "{value}");
+        let _ = match value {
+            ValueRef::Text(text) if text.contains('\x1b') => self.text.write_str(&without_colors(text.to_owned())),
+            _ => write!(self.text, "{value}"),
+        };
         self.text.push_str(quote);
     }
 

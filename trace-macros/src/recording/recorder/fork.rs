@@ -32,7 +32,7 @@ use super::writer::{self, Pool};
 use super::{BEGINS, OFF, RECORDER, Recorder, STATE, UNDECIDED, beginning, holes, os, settings, started};
 use crate::recording::context::peer::{self, Latest};
 use crate::recording::context::test_scope::{self, Runs};
-use crate::recording::globals::{self, ColumnsOfTests, SpanPeers, ThreadScopes};
+use crate::recording::globals::{self, ColumnsOfTests, NamedPeers, ThreadScopes};
 
 /// The metadata key under which a forked child's trace stores the parent's process id.
 const PARENT: &str = "parent";
@@ -46,7 +46,7 @@ struct Locks {
     _peers: MutexGuard<'static, Latest>,
     _tests: MutexGuard<'static, Runs>,
     _scopes: MutexGuard<'static, ThreadScopes>,
-    _spans: MutexGuard<'static, SpanPeers>,
+    _named: MutexGuard<'static, NamedPeers>,
     _columns: MutexGuard<'static, ColumnsOfTests>,
     _beginning: MutexGuard<'static, ()>,
     _recorder: Option<OfRecorder>,
@@ -83,7 +83,7 @@ extern "C" fn before() {
         _peers: peer::latest(),
         _tests: test_scope::runs(),
         _scopes: globals::thread_scopes(),
-        _spans: globals::span_peers(),
+        _named: globals::named_peers(),
         _columns: globals::columns(),
         _beginning: beginning(),
         _recorder: started().map(|recorder| {

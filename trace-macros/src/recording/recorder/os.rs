@@ -49,7 +49,7 @@ impl RecorderClock {
         }
     }
 
-    fn elapsed_ns(&self) -> u64 {
+    pub(crate) fn elapsed_ns(&self) -> u64 {
         self.simulated.map_or_else(|| self.start.elapsed().as_nanos() as u64, |clock| clock())
     }
 

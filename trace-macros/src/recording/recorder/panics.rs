@@ -37,7 +37,7 @@ fn record(panic: &PanicHookInfo<'_>) {
     let _urgent = Urgency::Failure.raise();
     let message = panic.payload_as_str().unwrap_or("(no message)");
     // A thread that is being torn down has no test to fail.
-    let _ = LAST_PANIC.try_with(|last| last.set(panic.payload_as_str().map(str::to_owned)));
+    let _ = LAST_PANIC.try_with(|last| last.set(Some(message.to_owned())));
     let line = panic.location().map_or_else(String::new, |place| format!("{}:{}", place.file(), place.line()));
     with_current(|scope| PANIC.record_in(recorder, scope, &(message,), &line));
     // A tracked task records its own outcome, and its executor catches the panic.

@@ -9,15 +9,15 @@ use super::os::warn;
 use super::{FILTER_VARIABLE, os};
 
 /// The environment variable that names the trace file or its directory.
-pub const TRACE_VARIABLE: &str = "PEERSCOPE_TRACE";
+pub(crate) const TRACE_VARIABLE: &str = "PEERSCOPE_TRACE";
 /// The environment variable that sets how many bytes of recent events are kept; see [`crate::Builder::ring`].
-pub const RING_VARIABLE: &str = "PEERSCOPE_RING";
+pub(crate) const RING_VARIABLE: &str = "PEERSCOPE_RING";
 /// The environment variable that limits the size of the trace; see [`crate::Builder::size_limit`].
-pub const LIMIT_VARIABLE: &str = "PEERSCOPE_LIMIT";
+pub(crate) const LIMIT_VARIABLE: &str = "PEERSCOPE_LIMIT";
 
 /// The environment variable that identifies a run: any string that is unique to its processes. With it, a peer that
 /// starts again in a new process is the next incarnation, even if it restores no state. `peerscope run` sets it.
-pub const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
+pub(crate) const RUN_VARIABLE: &str = "PEERSCOPE_RUN";
 
 /// The environment variable with the id of a process whose debuggers may attach to this one.
 /// `peerscope run --native-stacks` sets it.

@@ -24,7 +24,7 @@ fn no_event_waits_for_a_lock() {
         let mut term = state.lock().expect("nobody panics");
         *term += 1;
         dprintf!(peer, vote, "term {term}, ask {} peers", 3, name = "candidate");
-        event!(peer, Progress { "of": 2, "next": *term });
+        event!(peer, Progress, of = 2, next = *term);
     };
     let (sender, receiver) = mpsc::channel();
     let (go_on, wait) = mpsc::channel();

@@ -30,7 +30,7 @@ impl Writer {
     fn open(&mut self, name: &str, [open, close]: [char; 2]) -> Opened<'_> {
         self.0.push_str(name);
         self.0.push(open);
-        Ok(Items { writer: self, close })
+        Ok(Items { writer: self, close, previous: Field::None })
     }
 
     fn wrap(&mut self, name: &str, value: &(impl Serialize + ?Sized)) -> Result {
@@ -48,6 +48,30 @@ const UNORDERED: [char; 2] = ['{', '}'];
 struct Items<'a> {
     writer: &'a mut Writer,
     close: char,
+    previous: Field,
+}
+
+/// What a field of a struct is to serde.
+#[derive(Clone, Copy, PartialEq)]
+enum Field {
+    None,
+    /// The tag of `#[serde(tag = "...")]`.
+    InternalTag,
+    /// The tag of `#[serde(tag = "...", content = "...")]`. The content follows it.
+    AdjacentTag,
+    Other,
+}
+
+impl Field {
+    /// A serializer is not told which field is a tag, so the type of its value is the only sign. A field that the program
+    /// has declared cannot be a bare `str`.
+    fn of<T: ?Sized>() -> Field {
+        match type_name::<T>() {
+            "str" => Field::InternalTag,
+            name if name.ends_with("::AdjacentlyTaggedEnumVariant") => Field::AdjacentTag,
+            _ => Field::Other,
+        }
+    }
 }
 
 type Opened<'a> = std::result::Result<Items<'a>, Error>;
@@ -56,6 +80,18 @@ impl Items<'_> {
     fn item(&mut self, value: &(impl Serialize + ?Sized)) -> Result {
         value.serialize(&mut *self.writer)?;
         self.writer.put(',')
+    }
+
+    /// A tag and its content get the names that the summary knows, whichever the program has chosen.
+    fn field<T: Serialize + ?Sized>(&mut self, name: &str, value: &T) -> Result {
+        let field = Field::of::<T>();
+        let name = match (std::mem::replace(&mut self.previous, field), field) {
+            (Field::None, Field::InternalTag | Field::AdjacentTag) => "type",
+            (Field::AdjacentTag, _) => "content",
+            _ => name,
+        };
+        self.writer.put(format_args!("{name}:"))?;
+        self.item(value)
     }
 
     fn close(self) -> Result {
@@ -159,19 +195,18 @@ impl<'a> Serializer for &'a mut Writer {
 }
 
 macro_rules! compounds {
-    ($($trait:ident $method:ident ($($name:ident)?)),*) => { $(impl ser::$trait for Items<'_> {
+    ($($trait:ident $method:ident => $own:ident ($($name:ident)?)),*) => { $(impl ser::$trait for Items<'_> {
         type Ok = ();
         type Error = Error;
         fn $method<T: Serialize + ?Sized>(&mut self, $($name: &'static str,)? value: &T) -> Result {
-            $(self.writer.put(format_args!("{}:", $name))?;)?
-            self.item(value)
+            self.$own($($name,)? value)
         }
         fn end(self) -> Result { self.close() }
     })* };
 }
-compounds!(SerializeSeq serialize_element (), SerializeTuple serialize_element ());
-compounds!(SerializeTupleStruct serialize_field (), SerializeTupleVariant serialize_field ());
-compounds!(SerializeStruct serialize_field (name), SerializeStructVariant serialize_field (name));
+compounds!(SerializeSeq serialize_element => item (), SerializeTuple serialize_element => item ());
+compounds!(SerializeTupleStruct serialize_field => item (), SerializeTupleVariant serialize_field => item ());
+compounds!(SerializeStruct serialize_field => field (name), SerializeStructVariant serialize_field => field (name));
 
 impl ser::SerializeMap for Items<'_> {
     type Ok = ();
@@ -180,6 +215,17 @@ impl ser::SerializeMap for Items<'_> {
     fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result {
         key.serialize(&mut *self.writer)?;
         self.writer.put(':')
+    }
+
+    /// A struct with `#[serde(flatten)]` is a map, in which a tag can have any position.
+    fn serialize_entry<K: Serialize + ?Sized, V: Serialize + ?Sized>(&mut self, key: &K, value: &V) -> Result {
+        let field = Field::of::<V>();
+        match (std::mem::replace(&mut self.previous, field), field) {
+            (_, Field::InternalTag | Field::AdjacentTag) => self.serialize_key("type")?,
+            (Field::AdjacentTag, _) => self.serialize_key("content")?,
+            _ => self.serialize_key(key)?,
+        }
+        self.item(value)
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result {

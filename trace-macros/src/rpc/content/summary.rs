@@ -3,50 +3,45 @@
 //! Any message of any protocol can arrive here. So unlike the adapters of Raft labs, this module matches only whole
 //! names, and leaves out what is in doubt.
 
-use crate::recording::arg::debug_text::{Compound, labeled_number, name_in};
+mod layers;
 
-/// The most wrappers around a message or a number that are opened. It bounds the time.
-const MAX_DEPTH: usize = 6;
-
-// These names are in lower case, without separators.
-/// Types and variants that say nothing about a message. They may begin with `raft`.
-const WRAPPERS: &[&str] =
-    &["", "some", "ok", "message", "msg", "rpc", "envelope", "packet", "frame", "request", "response", "reply"];
-/// The fields of an envelope.
-const ADDRESSES: &[&str] = &["from", "to", "src", "dst", "dest", "sender", "source", "target"];
-const BODIES: &[&str] = &["message", "msg", "body", "payload", "rpc", "kind", "content", "data", "event"];
-/// The fields in which a message names itself.
-const TAGS: &[&str] = &["type", "msgtype", "messagetype"];
+use self::layers::{Layers, TERMS, simplified};
+use crate::recording::arg::debug_text::Compound;
 
 #[derive(Debug, PartialEq)]
-pub(super) struct Summary {
-    pub(super) name: String,
-    pub(super) term: Option<u64>,
-    pub(super) fields: Fields,
+pub(crate) struct Summary {
+    pub(crate) name: String,
+    pub(crate) term: Option<u64>,
+    pub(crate) fields: Fields,
 }
 
 #[derive(Debug, PartialEq)]
-pub(super) enum Fields {
+pub(crate) enum Fields {
     Request(Request),
     Reply { granted: Option<bool>, success: Option<bool>, index: Option<u64> },
 }
 
 #[derive(Debug, Default, PartialEq)]
-pub(super) struct Request {
-    pub(super) prev_index: Option<u64>,
-    pub(super) prev_term: Option<u64>,
-    pub(super) count: Option<u64>,
-    pub(super) leader_commit: Option<u64>,
-    pub(super) last_index: Option<u64>,
-    pub(super) last_term: Option<u64>,
+pub(crate) struct Request {
+    pub(crate) prev_index: Option<u64>,
+    pub(crate) prev_term: Option<u64>,
+    pub(crate) count: Option<u64>,
+    pub(crate) leader_commit: Option<u64>,
+    pub(crate) last_index: Option<u64>,
+    pub(crate) last_term: Option<u64>,
 }
 
 impl Summary {
     pub(super) fn of(text: &str, type_name: &str) -> Self {
         let layers = Layers::of(text);
         let own_name = type_name.split('<').next().and_then(|path| path.rsplit(':').next()).unwrap_or_default();
-        let is_reply = names_reply(own_name) || layers.names.iter().any(|name| names_reply(name));
-        let mut name = layers.name().to_owned();
+        let is_reply = names_reply(own_name) || layers.names().any(names_reply);
+        let given_name = layers.name(own_name);
+        let term = layers.number(TERMS);
+        // Every message of Raft has a term. The `success` of any other means something else.
+        let fields = term.and_then(|_| layers.raft_fields(given_name.unwrap_or_default(), is_reply));
+        let name = given_name.or_else(|| layers.name_in_paper(fields.as_ref()?));
+        let mut name = name.or(layers.names().last()).unwrap_or("message").to_owned();
         if layers.flag(&["prevote", "isprevote"]) == Some(true) {
             // The analyzer tells a pre-vote by its name.
             name = "PreVote".into();
@@ -55,110 +50,33 @@ impl Summary {
         if is_reply && !names_reply(&name) {
             name.push_str("Response");
         }
-        let term = layers.number(&["term", "currentterm", "leaderterm", "candidateterm"]);
-        // Every message of Raft has a term. The `success` of any other means something else.
-        let fields = if term.is_some() { layers.raft_fields(&name, is_reply) } else { None };
         Summary { name, term, fields: fields.unwrap_or(Fields::Request(Request::default())) }
     }
 }
 
-fn simplified(name: &str) -> String {
-    name.chars().filter(char::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase()).collect()
-}
-
 fn names_reply(name: &str) -> bool {
+    // `ack` also ends words such as `Rollback`, so it must be a word of its own.
+    let last_word = name.rsplit(['_', '-', '.']).next().unwrap_or_default();
+    let ends_with = |word: &str| name.ends_with(word) || last_word.eq_ignore_ascii_case(word);
+    // A plain `Result` is the type of that name.
+    let has_ending = ends_with("Ack") || ends_with("Result") && !name.eq_ignore_ascii_case("Result");
     let simple = simplified(name);
-    // A plain `Result` is the type of that name, and `ack` also ends words such as `Rollback`.
-    let has_ending = ["Ack", "Result"].iter().any(|word| name.ends_with(word)) && name != "Result";
     has_ending || ["response", "resp", "reply"].iter().any(|word| simple.ends_with(word))
 }
 
-fn is_wrapper(name: &str) -> bool {
-    WRAPPERS.contains(&simplified(name).trim_start_matches("raft"))
-}
-
-/// The names and fields of a message and of the variants and envelopes around it, from the outside in.
-#[derive(Default)]
-struct Layers<'a> {
-    names: Vec<&'a str>,
-    fields: Vec<(String, &'a str)>,
-}
-
-impl<'a> Layers<'a> {
-    fn of(text: &'a str) -> Self {
-        let mut layers = Layers::default();
-        let mut inner = Some(text);
-        for _ in 0..MAX_DEPTH {
-            inner = inner.and_then(|text| layers.open(text));
+impl Layers<'_> {
+    /// Names a message that has no name of its own, such as a variant with `#[serde(untagged)]`, by its fields.
+    fn name_in_paper(&self, fields: &Fields) -> Option<&'static str> {
+        match fields {
+            Fields::Request(Request { prev_index: Some(_), .. }) => Some("AppendEntries"),
+            Fields::Request(_) if self.number(&["lastincludedindex"]).is_some() => Some("InstallSnapshot"),
+            Fields::Request(Request { last_index: Some(_), last_term: Some(_), .. }) => Some("RequestVote"),
+            Fields::Request(_) => None,
+            Fields::Reply { granted: Some(_), .. } => Some("RequestVoteResponse"),
+            Fields::Reply { index: Some(_), .. } => Some("AppendEntriesResponse"),
+            // Some programs grant a vote with `success` too.
+            Fields::Reply { .. } => Some("Response"),
         }
-        layers
-    }
-
-    /// Adds one layer, and returns the text of the next.
-    fn open(&mut self, text: &'a str) -> Option<&'a str> {
-        let Some(value) = Compound::parse(text) else {
-            // A variant without data is a name, but a string is content.
-            if !text.starts_with('"') {
-                self.names.extend(name_in(text));
-            }
-            return None;
-        };
-        if value.bracket != b'{' {
-            self.names.extend(name_in(value.name));
-            return value.only_value();
-        }
-        // JSON writes a variant as `{"Name": content}`.
-        if let ("", [_], Some((name, content))) = (value.name, &value.items[..], value.fields().next())
-            && name.starts_with(char::is_uppercase)
-        {
-            self.names.push(name);
-            return Some(content);
-        }
-        let fields: Vec<_> = value.fields().map(|(name, value)| (simplified(name), value)).collect();
-        let named = |names: &'static [&str]| {
-            fields.iter().filter(move |(name, _)| names.contains(&name.as_str())).map(|(_, value)| *value)
-        };
-        let is_envelope = is_wrapper(value.name) || named(ADDRESSES).next().is_some();
-        let is_body = |text: &&str| is_envelope && text.starts_with(|first: char| first == '{' || first.is_uppercase());
-        let body = named(BODIES).filter(|text| *text != "None").find(is_body);
-        match named(TAGS).find_map(name_in) {
-            Some(tag) => self.names.push(tag),
-            None if body.is_some() => {}
-            None => self.names.extend(name_in(value.name)),
-        }
-        // The term of a log entry is not that of the message.
-        if !value.name.ends_with("Entry") || value.name.starts_with("Append") {
-            self.fields.extend(fields);
-        }
-        body
-    }
-
-    fn name(&self) -> &'a str {
-        let telling = self.names.iter().find(|name| !is_wrapper(name));
-        telling.or(self.names.last()).unwrap_or(&"message")
-    }
-
-    /// Reads the field with one of these names. If there are several, they must agree.
-    fn field<T: PartialEq>(&self, names: &[&str], read: impl Fn(&str) -> Option<T>) -> Option<T> {
-        let fields = self.fields.iter().filter(|(name, _)| names.contains(&name.as_str()));
-        let mut values = fields.map(|(_, value)| read(value));
-        let first = values.next()?;
-        if values.all(|other| other == first) { first } else { None }
-    }
-
-    fn flag(&self, names: &[&str]) -> Option<bool> {
-        self.field(names, |text| text.parse().ok())
-    }
-
-    fn number(&self, names: &[&str]) -> Option<u64> {
-        self.field(names, |mut text| {
-            // The number may be in a newtype or an `Option`.
-            for _ in 0..MAX_DEPTH {
-                let Some(wrapper) = Compound::parse(text) else { break };
-                text = wrapper.only_value()?;
-            }
-            labeled_number(text)
-        })
     }
 
     fn request(&self) -> Request {
@@ -229,11 +147,50 @@ mod tests {
             ("Vote { term: -1 }", "Vote", None),
             (r#"{"from":1,"message":{"RequestVote":{"term":2}}}"#, "RequestVote", Some(2)),
             (r#"{"src":"n1","body":{"type":"request_vote","term":2}}"#, "request_vote", Some(2)),
+            (r#"{"request_vote":{"term":2}}"#, "request_vote", Some(2)),
+            (r#"{"raft.vote":{"Term":2}}"#, "raft.vote", Some(2)),
+            (r#"{"kind":"RequestVote","term":2}"#, "RequestVote", Some(2)),
+            (r#"{"@type":"RequestVote","term":2}"#, "RequestVote", Some(2)),
+            (r#"{"t":"RequestVote","c":{"term":2}}"#, "RequestVote", Some(2)),
+            (r#"{"from":1,"to":2,"requestVote":{"term":"2"}}"#, "requestVote", Some(2)),
+            (r#"{"inner":{"RequestVote":{"term":2}}}"#, "RequestVote", Some(2)),
+            (r#"{"propose":{"entry":{"term":2}}}"#, "propose", None),
+            (r#"{"entry":{"term":2}}"#, "entry", None),
+            (r#"{"type":"put","key":1,"value":{"term":2}}"#, "put", None),
+            (r#"{"term":2,"leader":1,"snapshot":{"term":1}}"#, "message", Some(2)),
+            (r#"Put { kind: "fast", term: 2 }"#, "Put", Some(2)),
+            ("PeerMessage { term: 2, r#type: Some(Vote(VoteArgs { id: 1 })) }", "Vote", Some(2)),
+            ("Consensus { step: Some(Vote(VoteArgs { term: 2 })) }", "Vote", Some(2)),
+            ("ConsensusMsg { group: 1, payload: Some(Vote(VoteArgs { term: 2 })) }", "Vote", Some(2)),
+            ("Put { key: 1, how: Some(Swap(SwapArgs { term: 2 })) }", "Put", None),
+            (r#"Chunk { from: 1, term: 2, data: b"ab" }"#, "Chunk", Some(2)),
             ("(1, 2)", "message", None),
         ] {
             assert_eq!(Summary::of(text, ""), Summary { name: name.into(), term, fields: NONE }, "{text}");
         }
         assert_eq!(Summary::of("Snapshot { term: 1 }", "app::RpcResponse<u8>").name, "SnapshotResponse");
+    }
+
+    #[test]
+    fn a_message_without_a_name_is_named_by_the_fields_of_the_paper() {
+        for (text, name) in [
+            (r#"{"term":2,"last_log_index":1,"last_log_term":1}"#, "RequestVote"),
+            (r#"{"term":2,"vote_granted":true}"#, "RequestVoteResponse"),
+            ("Message { term: 2, prev_log_index: 1 }", "AppendEntries"),
+            ("Message { term: 2, success: true, match_index: 1 }", "AppendEntriesResponse"),
+            ("Message { term: 2, success: true }", "Response"),
+            ("Message { term: 2, last_included_index: 4, last_included_term: 1 }", "InstallSnapshot"),
+            ("Message { term: 2, success: false, vote_granted: false }", "Message"),
+            ("Replicate { term: 2, prev_log_index: 1 }", "Replicate"),
+        ] {
+            assert_eq!(Summary::of(text, "").name, name, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_reply_is_known_in_any_case() {
+        assert!(["VoteAck", "vote_ack", "VOTE-ACK", "append_result", "appendReply"].into_iter().all(names_reply));
+        assert!(!["Rollback", "roll_back", "Result", "result"].into_iter().any(names_reply));
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! It also marks each of the runtime's threads as a worker, so that an idle one is not mistaken for a hung thread.
 
 use std::io;
+use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
 use ::tokio::runtime as original;
@@ -11,8 +12,25 @@ use ::tokio::runtime as original;
 use super::{LocalOptions, LocalRuntime, Runtime};
 
 /// As [`tokio::runtime::Builder`](original::Builder).
+///
+/// It dereferences to tokio's, for the setters of `--cfg tokio_unstable`. They return tokio's builder, so call them in a
+/// statement of their own.
 #[derive(Debug)]
 pub struct Builder(original::Builder);
+
+impl Deref for Builder {
+    type Target = original::Builder;
+
+    fn deref(&self) -> &original::Builder {
+        &self.0
+    }
+}
+
+impl DerefMut for Builder {
+    fn deref_mut(&mut self) -> &mut original::Builder {
+        &mut self.0
+    }
+}
 
 /// Fallbacks for methods that tokio has only with features that the program may enable, but this crate does not. If
 /// tokio has the real method, the calls below use it, because inherent methods take precedence over trait methods.
@@ -31,6 +49,11 @@ trait Missing: Sized {
     #[track_caller]
     fn max_io_events_per_tick(&mut self, _: usize) -> &mut Self {
         panic!("tokio is built without its feature `net`, `process` or `signal`")
+    }
+
+    #[track_caller]
+    fn max_io_events_per_busy_tick(&mut self, _: usize) -> &mut Self {
+        panic!("tokio is older than 1.54, or is built without its feature `net`, `process` or `signal`")
     }
 
     #[track_caller]
@@ -99,6 +122,7 @@ impl Builder {
         global_queue_interval(ticks: u32);
         event_interval(ticks: u32);
         max_io_events_per_tick(events: usize);
+        max_io_events_per_busy_tick(events: usize);
         start_paused(paused: bool);
     }
 

@@ -155,6 +155,34 @@ impl<T: ?Sized> RwLock<T> {
         self.hold_write(inner, Some(seen))
     }
 
+    /// As `blocking_read_owned` of tokio 1.55.
+    ///
+    /// # Panics
+    /// If called from an async task.
+    #[track_caller]
+    pub fn blocking_read_owned(self: Arc<Self>) -> OwnedRwLockReadGuard<T>
+    where
+        T: 'static,
+    {
+        // SAFETY: the guard goes into the `Owned` of the same owner.
+        let guard = unsafe { borrow_from(&self) }.blocking_read();
+        OwnedRwLockReadGuard(Owned::new(guard, self))
+    }
+
+    /// As `blocking_write_owned` of tokio 1.55.
+    ///
+    /// # Panics
+    /// If called from an async task.
+    #[track_caller]
+    pub fn blocking_write_owned(self: Arc<Self>) -> OwnedRwLockWriteGuard<T>
+    where
+        T: 'static,
+    {
+        // SAFETY: the guard goes into the `Owned` of the same owner.
+        let guard = unsafe { borrow_from(&self) }.blocking_write();
+        OwnedRwLockWriteGuard(Owned::new(guard, self))
+    }
+
     /// As [`RwLock::try_read`](::tokio::sync::RwLock::try_read).
     ///
     /// # Errors

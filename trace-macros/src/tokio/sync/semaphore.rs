@@ -339,9 +339,12 @@ crate::forward::debug!(SemaphorePermit<'_> => inner);
 /// Stands in for a method that older versions of tokio lack, so that only a program that calls it needs a newer one.
 #[cfg(not(feature = "record"))]
 #[allow(dead_code, reason = "since tokio 1.54, the permit's own method takes precedence")]
-trait BeforeTokio1_54 {
+trait BeforeTokio1_54: Sized {
+    // An optimized build would evaluate the constant with no call, if it were inlined or did not depend on `Self`.
+    #[inline(never)]
     fn semaphore(&self) -> &::tokio::sync::Semaphore {
-        const { panic!("`SemaphorePermit::semaphore` needs tokio 1.54; run `cargo update -p tokio`") }
+        const { assert!(size_of::<Self>() == 0, "this call of `semaphore` needs tokio 1.54; run `cargo update -p tokio`") }
+        unreachable!("no call compiles")
     }
 }
 

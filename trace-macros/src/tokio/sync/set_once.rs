@@ -67,6 +67,11 @@ impl<T> SetOnce<T> {
         self.inner.get()
     }
 
+    /// As tokio's `get_mut`, which is not tracked. A call needs tokio 1.55, which added the original.
+    pub fn get_mut(&mut self) -> Option<&mut T> {
+        self.inner.get_mut()
+    }
+
     /// As [`SetOnce::set`](::tokio::sync::SetOnce::set).
     ///
     /// # Errors
@@ -99,6 +104,19 @@ impl<T> SetOnce<T> {
         self.inner.into_inner()
     }
 }
+
+/// Stands in for a method that older versions of tokio lack, so that only a program that calls it needs a newer one.
+#[allow(dead_code, reason = "since tokio 1.55, the cell's own method takes precedence")]
+trait BeforeTokio1_55<T>: Sized {
+    // An optimized build would evaluate the constant with no call, if it were inlined or did not depend on `Self`.
+    #[inline(never)]
+    fn get_mut(&mut self) -> Option<&mut T> {
+        const { assert!(size_of::<Self>() == 0, "`SetOnce::get_mut` needs tokio 1.55; run `cargo update -p tokio`") }
+        unreachable!("no call compiles")
+    }
+}
+
+impl<T> BeforeTokio1_55<T> for ::tokio::sync::SetOnce<T> {}
 
 /// The sequence number of the latch's only change.
 const SET: u64 = 1;

@@ -55,7 +55,7 @@ impl Column {
             Column::Callee => peer(rpc.and_then(|rpc| rpc.callee)),
             Column::Task | Column::Source if is_of_callee => None,
             Column::Task => first.task().map(|task| names::task(trace, task)),
-            Column::Outcome => Some(outcome(facts, row)),
+            Column::Outcome => Some(row.failure.as_deref().map_or_else(|| outcome(facts, row), words::plain)),
             Column::Term => first.term().map(|term| term.to_string()),
             Column::Start => Some(words::event_time(clock, first)),
             Column::Source => first.src().map(|src| names::name(names::file_name(src))),

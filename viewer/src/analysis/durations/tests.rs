@@ -29,7 +29,7 @@ const CALLS: &str = r#"
     {"ts":40,"peer":10,"task":1,"term":1,"kind":"rpc.return","rpc":1,"outcome":"ok"}
     {"ts":90,"peer":2,"task":3,"term":2,"kind":"rpc.return","rpc":3,"outcome":"timeout"}
 "#;
-const SLOW: &str = "60 ns, Vote, peer 2, timeout";
+const SLOW: &str = "60 ns, Vote, peer 2, timed out";
 const QUICK: &str = "30 ns, Vote, peer 10, ok";
 const OPEN: &str = "unknown, Append, peer 2, unfinished";
 

@@ -42,6 +42,7 @@ impl State {
         self.event = self.event.and_then(|event| again(old, new, event));
         self.lane = None;
         self.finding = None;
+        self.exact_cursor = None;
         self.stepped = None;
         self.visited = None;
         self.move_question(|event| again(old, new, event));
@@ -49,7 +50,6 @@ impl State {
         for bookmark in self.bookmarks.iter_mut().flat_map(Arc::make_mut) {
             bookmark.event = bookmark.event.filter(|event| event.index() < new.len());
         }
-        self.trail.clear();
         (self.axis, self.coming) = (loaded.scene.axis(), None);
         self.around.clear();
         // Events and peers may have different indexes now.
@@ -81,18 +81,7 @@ impl State {
                     true => (span(place.view), place.range.map(span)),
                     false => (place.view, place.range),
                 };
-                Place {
-                    event,
-                    arranged,
-                    view,
-                    range,
-                    stepped: None,
-                    visited: None,
-                    lane: None,
-                    finding: None,
-                    alone: false,
-                    ..place
-                }
+                Place { event, arranged, view, range, stepped: None, visited: None, lane: None, finding: None, ..place }
             };
             std::mem::take(&mut self.history).moved(moved)
         } else {

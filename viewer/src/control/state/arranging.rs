@@ -18,13 +18,7 @@ impl State {
         match command {
             Command::Hide(row) if is_there(row) => self.hide(loaded, *row),
             Command::HideOthers(row) if is_there(row) => self.hide_others(loaded, *row),
-            Command::HideSelected => self.hide_selected(loaded),
-            Command::HideRest => match self.selected_row(loaded) {
-                Some(row) => self.hide_others(loaded, row),
-                None => self.select_first(loaded),
-            },
             Command::ShowAllLanes => {
-                self.alone = false;
                 self.arranged.hidden = Default::default();
                 self.arranged.find(&loaded.scene, "");
             }
@@ -33,13 +27,6 @@ impl State {
                 self.put(loaded, *group, *before);
             }
             Command::MoveGroup { group, down } => self.move_group(loaded, *group, *down),
-            Command::MoveUp | Command::MoveDown => {
-                let group = self.current(loaded).and_then(|(_, lane)| loaded.scene.group_of(lane));
-                match group {
-                    Some(group) => self.move_group(loaded, group, *command == Command::MoveDown),
-                    None => self.select_first(loaded),
-                }
-            }
             _ => {}
         }
     }
@@ -70,23 +57,6 @@ impl State {
         if self.current(loaded).is_some_and(|(_, lane)| !stays.contains(lane)) {
             (self.event, self.lane) = (None, None);
         }
-    }
-
-    /// The row of the selected event: its lane, or its group if that is collapsed. `None` if it is hidden.
-    fn selected_row(&self, loaded: &Loaded) -> Option<RowOf> {
-        let (_, lane) = self.current(loaded)?;
-        self.layout.row_of_lane(lane).map(|row| row.of)
-    }
-
-    /// Hides the row of the selected event and selects an event in the next row, so that the key can be pressed
-    /// repeatedly. If nothing is selected, it only selects an event, which shows what the next press will hide.
-    fn hide_selected(&mut self, loaded: &Loaded) {
-        let Some(row) = self.selected_row(loaded) else { return self.select_first(loaded) };
-        let times = loaded.scene.times(loaded.run.trace());
-        let is_seen = |(event, _): &(_, usize)| self.view.contains(times.at(*event));
-        let next = self.beside(loaded, true).filter(is_seen).or_else(|| self.beside(loaded, false).filter(is_seen));
-        self.hide(loaded, row);
-        (self.event, self.lane) = next.unzip();
     }
 
     /// Moves a group past the adjacent visible group.

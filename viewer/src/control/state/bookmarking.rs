@@ -1,5 +1,4 @@
-//! Executes the bookmark commands: adding a bookmark, editing its note, going to the next or previous one, and removing
-//! it.
+//! Executes the bookmark commands: adding a bookmark, editing its note, going to the next one, and removing it.
 //!
 //! Bookmarks are not part of the navigation history, so going back never discards a note.
 
@@ -40,8 +39,7 @@ impl State {
             Command::BookmarkAt(at) => {
                 return self.set_bookmark(Bookmark::at(loaded.run.trace(), &loaded.scene, *at));
             }
-            Command::NextBookmark => self.step_to_bookmark(loaded, true),
-            Command::PreviousBookmark => self.step_to_bookmark(loaded, false),
+            Command::NextBookmark => self.go_to_next_bookmark(loaded),
             Command::GoToBookmark(place) => self.go_to_bookmark(loaded, *place),
             Command::EditNote(place) => {
                 self.noting = (*place < all.len()).then_some(Noting { place: *place, is_new: false });
@@ -101,8 +99,8 @@ impl State {
         Some(Effect::KeepBookmarks)
     }
 
-    /// Goes to the next or previous bookmark in time, wrapping around.
-    fn step_to_bookmark(&mut self, loaded: &Loaded, forward: bool) {
+    /// Goes to the next bookmark in time, wrapping around.
+    fn go_to_next_bookmark(&mut self, loaded: &Loaded) {
         let (trace, all) = (loaded.run.trace(), self.bookmarks.iter().flat_map(|all| all.iter()));
         let on_axis = |(place, bookmark): (usize, &Bookmark)| (bookmark.on_axis(trace, &loaded.scene), place);
         let mut order: Vec<(i64, usize)> = all.clone().enumerate().map(on_axis).collect();
@@ -113,12 +111,11 @@ impl State {
         };
         let now = self.anchor(loaded);
         // Bookmarks at the same position count as one step.
-        let (after, before) = match (order.iter().position(is_here), order.iter().rposition(is_here)) {
-            (Some(first), Some(last)) => (last + 1, first),
-            _ => (order.partition_point(|(at, _)| *at < now), order.partition_point(|(at, _)| *at <= now)),
+        let after = match order.iter().rposition(is_here) {
+            Some(last) => last + 1,
+            None => order.partition_point(|(at, _)| *at < now),
         };
-        let next = if forward { order.get(after).or(order.first()) } else { order[..before].last().or(order.last()) };
-        if let Some((_, place)) = next.copied() {
+        if let Some((_, place)) = order.get(after).or(order.first()).copied() {
             self.go_to_bookmark(loaded, place);
         }
     }
@@ -134,6 +131,7 @@ impl State {
             }
             None => {
                 (self.event, self.lane, self.moment) = (None, None, Some(at));
+                self.keep_to_test_at(loaded, at);
                 if !self.view.contains(at) {
                     self.center(loaded, at);
                 }

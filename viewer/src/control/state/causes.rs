@@ -104,6 +104,7 @@ pub(crate) mod tests {
             cluster: None,
             peers: Vec::new(),
             term: None,
+            indexes: Vec::new(),
             phase: None,
             ts: 0,
             sim: None,

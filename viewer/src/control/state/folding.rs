@@ -18,8 +18,6 @@ use crate::render::layout::{HEADING, Layout, RowOf, RowPlace, Shown};
 
 /// At most this many witnesses pin their lanes.
 const MOST_WITNESSES: usize = 100;
-/// The maximum number of client lanes that are pinned in a collapsed group while no finding is selected.
-const CLIENTS: usize = 8;
 
 /// The state that determines which groups and sites are folded.
 #[derive(Clone, Debug, Default)]
@@ -73,18 +71,15 @@ impl State {
             let is_tests = matches!(scene.lanes[scene.groups[group].lanes.start].subject, Subject::Test(_));
             is_tests && self.arranged.test.is_none() && loaded.tests().len() > 1
         };
-        let is_folded =
-            |group: &usize| self.folding.by_hand.get(group).copied().unwrap_or(is_compact && !lists_tests(*group));
-        let only = self.finding.filter(|_| self.alone).map(|finding| {
-            let lanes = lanes_of_witnesses(loaded, finding);
-            let role = |lane: &usize| Some(scene.groups[scene.group_of(*lane)?].lanes.start);
-            lanes.iter().filter_map(role).chain(lanes.iter().copied()).collect()
-        });
+        let can_fold = |group: usize| scene.lanes[scene.groups[group].lanes.start].subject != Subject::Leaders;
+        let is_folded = |group: &usize| {
+            can_fold(*group) && self.folding.by_hand.get(group).copied().unwrap_or(is_compact && !lists_tests(*group))
+        };
         Shown {
             folded: Arc::new((0..scene.groups.len()).filter(is_folded).collect()),
             sites: scene.sites.iter().copied().filter(|site| is_tall != self.folding.sites.contains(*site)).collect(),
             pinned: self.pinned(loaded),
-            only: only.or_else(|| Some(scene.lanes_of_matching_peers()?.collect())),
+            only: scene.lanes_of_matching_peers().map(Iterator::collect),
             arranged: self.arranged.clone(),
             room: self.strip.1,
         }
@@ -102,12 +97,6 @@ impl State {
             let effects = loaded.chains().effects(finding).iter().take(1).flat_map(|effect| events(*effect));
             let effects = effects.filter(|event| self.view.contains(scene.times(trace).at(*event)));
             lanes.extend(effects.filter_map(|event| scene.lane_of(trace, event)));
-        } else if let Some((last, group)) = scene.groups.iter().enumerate().next_back()
-            && !self.folding.by_hand.contains_key(&last)
-        {
-            let is_client = |lane: &usize| matches!(scene.lanes[*lane].subject, Subject::Client(_));
-            let clients = group.lanes.clone().take(CLIENTS).filter(is_client);
-            lanes.extend(clients.filter(|lane| scene.is_occupied(trace, *lane, self.view, self.arranged.test)));
         }
         let mut seen = BTreeSet::new();
         lanes.retain(|lane| *lane < scene.lanes.len() && seen.insert(*lane));
@@ -144,10 +133,6 @@ impl State {
     pub(super) fn reveal_lane(&mut self, loaded: &Loaded, lane: usize) {
         self.folding.visited = Some(lane);
         self.bring_back(loaded, &[lane]);
-        if self.alone && self.layout.row_of_lane(lane).is_none() {
-            self.alone = false;
-            self.update_rows(loaded);
-        }
         if let Some(row) = self.layout.row_of_lane(lane) {
             self.reveal_row(row);
         }

@@ -4,15 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use peerscope_report::report::Report;
+use peerscope_detect::detect::registry::{DEADLOCK_CYCLE, DISTRIBUTED_DEADLOCK};
 use peerscope_report::report::verdicts::{self, TestResult};
+use peerscope_report::report::{FindingNote, Report};
 use peerscope_report::words::story::{Excerpt, Question, Stories, Story};
 use peerscope_trace::model::{EventId, Trace};
 use peerscope_trace::vocabulary::Kind;
 
-use super::{Chains, FindingGroup, Grouping, Told, grouping, told};
+use super::{Chains, Told, told};
 use crate::analysis::filter::Filtered;
 use crate::analysis::past::Past;
 use crate::control::tab::Tab;
@@ -36,8 +37,6 @@ pub struct Loaded {
     pub report: Option<Report>,
     pub(super) told: Vec<Told>,
     pub(super) chains: Chains,
-    /// The groups of findings for each [`Grouping`], computed on first use.
-    pub(super) groups: [OnceLock<Vec<FindingGroup>>; Grouping::ALL.len()],
     pub(super) failed: Vec<EventId>,
     tests: Vec<TestResult>,
     pub(super) gave_up: bool,
@@ -70,7 +69,7 @@ impl Loaded {
         let failed = failed(run.trace(), &scene);
         let (told, chains) = (Vec::new(), Chains::default());
         let is_simulated = run.trace().is_simulated();
-        let (gave_up, groups) = (false, Default::default());
+        let gave_up = false;
         let (report, past, outline_of) = (None, None, None);
         let sources = Sources::new(PathBuf::from("."), run.trace());
         Loaded {
@@ -80,7 +79,6 @@ impl Loaded {
             report,
             told,
             chains,
-            groups,
             failed,
             tests: Vec::new(),
             gave_up,
@@ -144,12 +142,22 @@ impl Loaded {
         self.filtered.as_ref()?.matches.as_ref()
     }
 
-    /// Returns the name of the run's test, if its folder is just a number.
-    pub(crate) fn test_in_numbered_folder(&self) -> Option<String> {
+    /// The name of the run's test, if it has exactly one, apart from subtests.
+    pub(crate) fn only_test(&self) -> Option<String> {
         let tests = self.run.trace().tests();
-        self.paths.first()?.file_name()?.to_str()?.parse::<u64>().ok()?;
-        let failed = self.failed.first().and_then(|end| self.run.trace().event(*end).test());
-        Some(crate::data::words::names::name(&tests.name(failed.or(tests.ids().next())?)))
+        let name = tests.name(tests.ids().next()?);
+        let is_part = |other: &str| other.strip_prefix(&*name).is_some_and(|rest| rest.starts_with('/'));
+        tests.ids().skip(1).all(|other| is_part(&tests.name(other))).then(|| crate::data::words::names::name(&name))
+    }
+
+    /// Whether the run has only lines, and neither tasks nor a cluster whose state could be shown.
+    pub(crate) fn is_plain_log(&self) -> bool {
+        !self.is_outline() && self.run.trace().tasks().is_empty() && !self.has_raft()
+    }
+
+    /// Whether the run has a Raft cluster.
+    pub(crate) fn has_raft(&self) -> bool {
+        self.run.trace().count_of(&[Kind::Role, Kind::LogAppend, Kind::Commit]) > 0
     }
 
     /// Whether the run can be shown on `axis`.
@@ -196,7 +204,6 @@ impl Loaded {
         self.tests = verdicts::of_tests(self.run.trace(), &report);
         self.told = told(&report);
         self.chains = Chains::new(&report);
-        self.groups = Default::default();
         self.stories = Mutex::default();
         self.report = Some(report);
     }
@@ -204,6 +211,14 @@ impl Loaded {
     /// The cause-and-effect links between findings. Empty until there is a report.
     pub fn chains(&self) -> &Chains {
         &self.chains
+    }
+
+    /// The deadlock between several tasks that a finding is, or has led to.
+    pub(crate) fn deadlock_of(&self, finding: usize) -> Option<&FindingNote> {
+        let findings = &self.report.as_ref()?.findings;
+        let chain = std::iter::once(finding).chain(self.chains.descendants(finding));
+        let mut notes = chain.filter_map(|finding| findings.get(finding));
+        notes.find(|note| [DEADLOCK_CYCLE, DISTRIBUTED_DEADLOCK].contains(&note.detector))
     }
 
     /// Records that the check failed, so there will be no report.
@@ -238,12 +253,6 @@ impl Loaded {
     /// The findings in display order; empty until the check has finished.
     pub fn told(&self) -> &[Told] {
         &self.told
-    }
-
-    /// The findings grouped by `by`. Empty until the check has finished.
-    pub fn finding_groups(&self, by: Grouping) -> &[FindingGroup] {
-        let Some(report) = &self.report else { return &[] };
-        self.groups[by as usize].get_or_init(|| grouping::groups(report, &self.told, by))
     }
 }
 

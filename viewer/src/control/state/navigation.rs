@@ -19,7 +19,7 @@ use crate::time::timescale::Span;
 
 /// The factor by which one zoom step changes the visible range.
 const ZOOM_STEP: f64 = 1.5;
-/// The fraction of the visible range that one pan step moves. A scroll step moves twice this fraction of the strip.
+/// The fraction of the visible range that one pan step moves.
 const STEP: f64 = 0.25;
 /// The maximum number of history entries.
 const HISTORY: usize = 200;
@@ -35,7 +35,6 @@ pub(super) struct Place {
     pub(super) visited: Option<Visited>,
     pub(super) lane: Option<usize>,
     pub(super) finding: Option<usize>,
-    pub(super) alone: bool,
     pub(super) arranged: Arrangement,
     pub(super) range: Option<Span>,
 }
@@ -82,19 +81,7 @@ impl Step {
             | Command::PanLeft
             | Command::PanRight
             | Command::PanBy(_)
-            | Command::ScrollBy(_)
-            | Command::ScrollUp
-            | Command::ScrollDown => Step::Drift,
-            Command::NextOnLane
-            | Command::PreviousOnLane
-            | Command::CameFrom
-            | Command::LedTo
-            | Command::NextEvent
-            | Command::PreviousEvent
-            | Command::NextChange
-            | Command::PreviousChange
-            | Command::LaneBelow
-            | Command::LaneAbove => Step::Walk,
+            | Command::ScrollBy(_) => Step::Drift,
             // Clearing the filter gets its own history entry, so that it can be undone.
             Command::FilterLanes(text) if !text.is_empty() => Step::Typed,
             Command::Measure(_) => Step::Marked,
@@ -131,32 +118,24 @@ impl State {
             Command::PanRight => self.pan(loaded, self.step()),
             Command::PanBy(by) => self.pan(loaded, *by),
             Command::ScrollBy(by) => self.set_scroll(self.scroll + by),
-            Command::ScrollUp => self.set_scroll(self.scroll - self.page()),
-            Command::ScrollDown => self.set_scroll(self.scroll + self.page()),
             Command::Fit => self.fit(loaded),
-            Command::GoTo(at) => self.center(loaded, *at),
+            Command::GoTo(at) => {
+                self.keep_to_test_at(loaded, *at);
+                self.center(loaded, *at);
+            }
             Command::Mark(at) => {
-                self.moment = Some(*at);
+                self.move_cursor(*at, None);
+                self.pick_test_at(loaded, *at);
                 self.center(loaded, *at);
             }
             Command::Measure(range) => (self.range, self.is_range_last) = (*range, range.is_some()),
-            Command::NextChange => self.step_to_change(loaded, true),
-            Command::PreviousChange => self.step_to_change(loaded, false),
             Command::MeasureSince => self.measure_since(loaded),
             Command::Hide(_)
             | Command::HideOthers(_)
-            | Command::HideSelected
-            | Command::HideRest
             | Command::ShowAllLanes
             | Command::FilterLanes(_)
             | Command::PutGroup { .. }
-            | Command::MoveGroup { .. }
-            | Command::MoveUp
-            | Command::MoveDown => self.arrange(command, loaded),
-            Command::ToggleAlone => {
-                self.alone = !self.alone && self.finding.is_some();
-                self.reveal_witnesses(loaded);
-            }
+            | Command::MoveGroup { .. } => self.arrange(command, loaded),
             selecting => {
                 self.moment = None;
                 if *selecting != Command::FitSelection {
@@ -201,7 +180,6 @@ impl State {
             visited: self.visited.clone(),
             lane,
             finding,
-            alone: self.alone,
             arranged: self.arranged.clone(),
             range,
         }
@@ -235,7 +213,7 @@ impl State {
             history.past.push_back(here);
         }
         history.last = Step::Large;
-        (self.alone, self.finding) = (there.alone, there.finding);
+        self.finding = there.finding;
         let is_here = there.axis == self.axis;
         // If a switch to another axis is still pending, the effect is needed even for the current axis, to cancel it.
         let is_drawn = is_here && self.coming.is_none();
@@ -270,10 +248,9 @@ impl State {
         }
     }
 
-    /// The fixed point of keyboard zooming: the selected event if it is visible, otherwise the center.
+    /// The fixed point of keyboard zooming: the cursor if it is visible, otherwise the center.
     pub(super) fn anchor(&self, loaded: &Loaded) -> i64 {
-        let selected = self.event.map(|event| loaded.scene.times(loaded.run.trace()).at(event));
-        selected.filter(|at| self.view.contains(*at)).unwrap_or_else(|| middle(self.view))
+        self.cursor_place(loaded).filter(|at| self.view.contains(*at)).unwrap_or_else(|| middle(self.view))
     }
 
     fn pan(&mut self, loaded: &Loaded, by: i64) {
@@ -282,10 +259,6 @@ impl State {
 
     fn step(&self) -> i64 {
         ((self.view.length() as f64 * STEP) as i64).max(1)
-    }
-
-    fn page(&self) -> f64 {
-        (f64::from(self.strip.1) * STEP * 2.0).max(24.0)
     }
 
     /// Centers the view on `at`.

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 
 use peerscope_detect::finding::Severity;
 use peerscope_report::report::verdicts::{TestResult, Verdict};
-use peerscope_trace::model::{EventId, TestId};
+use peerscope_trace::model::{Dense, EventId, TestId};
+use peerscope_trace::vocabulary::Kind;
 
 use super::navigation::{Step, whole};
 use super::{Effect, Loaded, State};
-use crate::control::view::View;
+use crate::control::tab::Tab;
 use crate::data::comparison::Position;
 use crate::data::lane::{Place, Subject, Track};
 use crate::time::timescale::Span;
@@ -24,6 +25,7 @@ impl State {
     /// tests have too many peers for one view. A flaky failure opens where it parts from its twin.
     pub(super) fn open_first_view(&mut self, loaded: &Loaded) {
         let before = self.place();
+        self.moment = None;
         let tests = if loaded.tests().len() > 1 { loaded.tests() } else { &[] };
         if let Some(failed) = tests.iter().find(|test| matches!(test.recorded, Some((Verdict::Failed, _)))) {
             self.pick_test(loaded, Some(failed.id));
@@ -34,6 +36,7 @@ impl State {
             self.pick_test(loaded, unfinished.or(tests.first()).map(|test| test.id));
         }
         self.open_parting(loaded);
+        self.rest_cursor(loaded);
         self.remember(before, Step::Large);
     }
 
@@ -51,7 +54,7 @@ impl State {
             // Showing the comparison reports that there is none.
             _ => {}
         }
-        if self.preferred == View::Comparison && count > 0 { None } else { self.show(View::Comparison, loaded) }
+        self.open_tab(Tab::Comparison, loaded)
     }
 
     fn open_parting(&mut self, loaded: &Loaded) {
@@ -78,6 +81,45 @@ impl State {
         self.fit(loaded);
         if let Some(finding) = test.and_then(|test| first_finding(loaded, test)) {
             self.frame_finding(loaded, finding);
+        }
+        self.rest_cursor(loaded);
+    }
+
+    /// Puts the cursor where the log and the state are both worth reading, unless a selection has placed it.
+    fn rest_cursor(&mut self, loaded: &Loaded) {
+        self.moment = None;
+        // The matches of a filter are read from the first.
+        if self.finding.is_some() || self.event.is_some() || !self.filter.is_empty() {
+            return;
+        }
+        let trace = loaded.run.trace();
+        let is_shown = |event: &EventId| self.arranged.test.is_none_or(|test| trace.event(*event).test() == Some(test));
+        let last = |kind: Kind| trace.events_of(&[kind]).map(|event| event.id()).filter(is_shown).last();
+        let mut all = (0..trace.len()).map(EventId::from_index);
+        let event = if trace.tasks().is_empty() {
+            // A plain log is read from its start.
+            all.find(is_shown)
+        } else {
+            // At the very end, a test has already stopped its peers.
+            last(Kind::Commit).or_else(|| last(Kind::Role)).or_else(|| all.rfind(is_shown))
+        };
+        self.exact_cursor = event.map(|event| (loaded.scene.times(trace).at(event), event));
+        self.moment = self.exact_cursor.map(|(place, _)| place);
+    }
+
+    /// Picks the test that runs at `place`, unless the picked one does. Between two tests, nothing changes.
+    pub(super) fn pick_test_at(&mut self, loaded: &Loaded, place: i64) {
+        let tests = loaded.run.trace().tests();
+        let runs = |test: &TestId| span_of(loaded, *test).is_some_and(|span| (span.begin..=span.end).contains(&place));
+        if tests.ids().nth(1).is_some() && !self.arranged.test.as_ref().is_some_and(runs) {
+            self.arranged.test = tests.ids().find(runs).or(self.arranged.test);
+        }
+    }
+
+    /// As [`State::pick_test_at`], but all tests stay if they are shown.
+    pub(super) fn keep_to_test_at(&mut self, loaded: &Loaded, place: i64) {
+        if self.arranged.test.is_some() {
+            self.pick_test_at(loaded, place);
         }
     }
 

@@ -1,19 +1,17 @@
 //! Executes the commands that select events and findings, and moves the view to show the selection.
 //!
-//! The user can step through events along one lane, across lanes or in trace order. Selecting a finding zooms to its
-//! witnesses, the events that it cites as evidence.
+//! Selecting a finding zooms to its witnesses, the events that it cites as evidence.
 
 use std::cmp::Reverse;
 
-use peerscope_trace::model::{Dense, EventId, Trace};
+use peerscope_trace::model::{Dense, EventId};
 
 use super::navigation::Step;
 use super::picking::test_of_finding;
 use super::{Loaded, State};
 use crate::analysis::found::Found;
 use crate::control::command::Command;
-use crate::data::lane::{Lane, Track};
-use crate::render::layout::{RowOf, RowPlace};
+use crate::data::lane::{Block, Lane, Track};
 use crate::time::axis::Times;
 use crate::time::timescale::Span;
 
@@ -42,19 +40,9 @@ impl State {
                 self.select(loaded, *event, Some(*lane).filter(|lane| *lane < loaded.scene.lanes.len()));
             }
             Command::Click { event, lane } => self.click(loaded, *event, *lane),
-            Command::NextOnLane => self.step_on_lane(loaded, true),
-            Command::PreviousOnLane => self.step_on_lane(loaded, false),
-            Command::CameFrom => self.follow_back(loaded),
-            Command::LedTo => self.follow_on(loaded),
-            Command::NextEvent => self.step_in_trace(loaded, true),
-            Command::PreviousEvent => self.step_in_trace(loaded, false),
-            Command::LaneBelow => self.step_to_lane(loaded, true),
-            Command::LaneAbove => self.step_to_lane(loaded, false),
             Command::SelectFinding(finding) => self.frame_finding(loaded, *finding),
             Command::NextFinding => self.step_to_finding(loaded, true),
             Command::PreviousFinding => self.step_to_finding(loaded, false),
-            Command::NextWitness => self.step_to_witness(loaded, true),
-            Command::PreviousWitness => self.step_to_witness(loaded, false),
             Command::FitSelection => self.frame_selection(loaded),
             Command::ClearSelection if self.range.is_some() => self.range = None,
             Command::ClearSelection => {
@@ -69,14 +57,15 @@ impl State {
         }
     }
 
-    /// Selects `event`, reached on `lane` if that is known, and moves the view only if the event is out of sight.
+    /// Selects `event`, and moves the view only if its time is out of sight. The rows change only to show a given
+    /// `lane`, or the event's test in place of the picked one.
     pub(super) fn select(&mut self, loaded: &Loaded, event: EventId, lane: Option<usize>) {
         let trace = loaded.run.trace();
         if event.index() >= trace.len() {
             return;
         }
-        let lane = lane.or_else(|| loaded.scene.lane_of(trace, event));
-        (self.event, self.lane) = (Some(event), lane);
+        (self.event, self.lane) = (Some(event), lane.or_else(|| loaded.scene.lane_of(trace, event)));
+        self.arranged.test = self.arranged.test.map(|picked| trace.event(event).test().unwrap_or(picked));
         let at = loaded.scene.times(trace).at(event);
         if !self.view.contains(at) {
             self.center(loaded, at);
@@ -106,167 +95,31 @@ impl State {
         (lane < loaded.scene.lanes.len()).then_some((event, lane))
     }
 
-    fn step_on_lane(&mut self, loaded: &Loaded, forward: bool) {
-        let Some((event, lane)) = self.current(loaded) else { return self.select_first(loaded) };
-        let next = if forward {
-            around(&loaded.scene.lanes[lane], event).filter(|other| *other > event).min()
-        } else {
-            around(&loaded.scene.lanes[lane], event).filter(|other| *other < event).max()
-        };
-        if let Some(next) = next {
-            self.select(loaded, next, Some(lane));
-        }
-    }
-
     /// Toggles the dimming of everything outside the selected event's causal past. If no event is selected, it selects
-    /// the finding's last witness, so that the key always has a visible effect.
+    /// the event at the cursor, so that the key always has a visible effect.
     pub(super) fn toggle_past(&mut self, loaded: Option<&Loaded>) {
         self.settings.past ^= true;
         let Some(loaded) = loaded.filter(|_| self.settings.past && self.event.is_none()) else { return };
         let before = self.place();
-        match self.finding.and_then(|finding| witnesses(loaded, finding).last().copied()) {
-            Some(witness) => self.select(loaded, witness, None),
-            None => self.select_first(loaded),
+        if let Some(event) = self.cursor(loaded) {
+            self.select(loaded, event, None);
         }
         self.remember(before, Step::Large);
         self.touched = true;
         self.went(loaded);
     }
 
-    /// Selects the event of another task that the selected event depends on, and records the step.
-    fn follow_back(&mut self, loaded: &Loaded) {
-        let before = self.event;
-        self.follow(loaded, |trace, event| trace.learned_from(event));
-        if let (Some(before), Some(now)) = (before, self.event)
-            && before != now
-        {
-            if self.trail.last().is_some_and(|(_, last)| *last != before) {
-                self.trail.clear();
-            }
-            self.trail.push((before, now));
-        }
-    }
-
-    /// Retraces the last step back along the causal chain, if there was one. Otherwise selects the first event of
-    /// another task that depends on the selected event.
-    fn follow_on(&mut self, loaded: &Loaded) {
-        match self.trail.pop().filter(|(_, now)| self.event == Some(*now)) {
-            Some((before, _)) => self.select(loaded, before, None),
-            None => {
-                self.trail.clear();
-                self.follow(loaded, |trace, event| trace.told_to(event));
-            }
-        }
-    }
-
-    /// Selects the event of another task to which `way` leads.
-    fn follow(&mut self, loaded: &Loaded, way: impl Fn(&Trace, EventId) -> Option<(EventId, EventId)>) {
-        // An outline has only some of the events, so its causal links are incomplete.
-        let Some(event) = self.event.filter(|_| !loaded.is_outline()) else { return };
-        if let Some((_, other)) = way(loaded.run.trace(), event) {
-            self.select(loaded, other, None);
-        }
-    }
-
-    fn step_in_trace(&mut self, loaded: &Loaded, forward: bool) {
-        // The next event of an outline is not the next one of the trace.
-        if loaded.is_outline() {
-            return;
-        }
-        let trace = loaded.run.trace();
-        let next = match self.event {
-            None => Some(loaded.scene.times(trace).first_since(self.view.begin)),
-            Some(event) if forward => event.0.checked_add(1).map(EventId),
-            Some(event) => event.0.checked_sub(1).map(EventId),
+    /// Selects the next or previous finding of the list, wrapping around.
+    fn step_to_finding(&mut self, loaded: &Loaded, forward: bool) {
+        let told = loaded.told();
+        let listed = self.finding.map(|finding| loaded.chains().listed(finding));
+        let here = told.iter().position(|told| Some(told.finding) == listed);
+        let next = match forward {
+            true => here.and_then(|here| told.get(here + 1)).or(told.first()),
+            false => here.and_then(|here| told[..here].last()).or(told.last()),
         };
         if let Some(next) = next {
-            self.select(loaded, next, None);
-        }
-    }
-
-    fn step_to_lane(&mut self, loaded: &Loaded, below: bool) {
-        // A hidden lane has no neighbors above or below.
-        if self.current(loaded).is_none_or(|(_, lane)| self.layout.row_of_lane(lane).is_none()) {
-            return self.select_first(loaded);
-        }
-        if let Some((event, lane)) = self.beside(loaded, below) {
-            self.select(loaded, event, Some(lane));
-        }
-    }
-
-    /// Returns the event nearest in time to the selected one, on the next non-empty lane below or above, and that lane.
-    pub(super) fn beside(&self, loaded: &Loaded, below: bool) -> Option<(EventId, usize)> {
-        let (event, lane) = self.current(loaded)?;
-        let (rows, row) = (self.layout.rows(), self.layout.row_of_lane(lane)?);
-        let place = rows.partition_point(|other| other.top < row.top);
-        let times = loaded.scene.times(loaded.run.trace());
-        let at = times.at(event);
-        let nearest = |row: &RowPlace| {
-            self.lane_of_row(loaded, row).filter(|other| *other != lane).and_then(|other| {
-                // On a tie, prefer the earlier event.
-                let near =
-                    around(&loaded.scene.lanes[other], event).min_by_key(|near| (times.at(*near).abs_diff(at), *near));
-                near.map(|near| (near, other))
-            })
-        };
-        if below {
-            rows.get(place + 1..).unwrap_or(&[]).iter().find_map(nearest)
-        } else {
-            rows[..place.min(rows.len())].iter().rev().find_map(nearest)
-        }
-    }
-
-    /// Selects the starting point for keyboard navigation: the selected finding's first witness, or else the earliest
-    /// visible event on the topmost visible lane that has one.
-    pub(super) fn select_first(&mut self, loaded: &Loaded) {
-        if let Some(witness) = self.finding.and_then(|finding| witnesses(loaded, finding).first().copied()) {
-            return self.select(loaded, witness, None);
-        }
-        let trace = loaded.run.trace();
-        let times = loaded.scene.times(trace);
-        let rows = self.layout.visible(self.scroll, self.scroll + f64::from(self.strip.1.max(1.0)));
-        let first = |lane: usize| {
-            let tracks = loaded.scene.lanes[lane].tracks.iter();
-            let first = tracks.filter_map(|track| first_of(track, times, self.view)).min();
-            first.map(|event| (event, lane))
-        };
-        let found = rows.iter().find_map(|row| self.lane_of_row(loaded, row).and_then(first));
-        if let Some((event, lane)) = found {
-            self.select(loaded, event, Some(lane));
-        }
-    }
-
-    /// The lane that the arrow keys reach on `row`. They enter a collapsed group without a band at its first lane.
-    fn lane_of_row(&self, loaded: &Loaded, row: &RowPlace) -> Option<usize> {
-        let first = match row.of {
-            RowOf::Group(group) if self.collapsed.contains(&group) => Some(loaded.scene.groups[group].lanes.start),
-            _ => None,
-        };
-        self.layout.lane_on(row.of).or(first).filter(|lane| self.arranged.shows(*lane))
-    }
-
-    fn step_to_finding(&mut self, loaded: &Loaded, forward: bool) {
-        let next = self.next_finding(loaded, forward).or(self.finding);
-        if let Some(finding) = next {
-            self.frame_finding(loaded, finding);
-        }
-    }
-
-    fn step_to_witness(&mut self, loaded: &Loaded, forward: bool) {
-        if self.finding.is_none() {
-            self.step_to_finding(loaded, true);
-        }
-        let Some(finding) = self.finding else { return };
-        let witnesses = witnesses(loaded, finding);
-        let here = self.event.and_then(|event| witnesses.iter().position(|witness| *witness == event));
-        let next = match here {
-            None if forward => witnesses.first(),
-            None => witnesses.last(),
-            Some(place) if forward => witnesses.get(place + 1),
-            Some(place) => place.checked_sub(1).and_then(|place| witnesses.get(place)),
-        };
-        if let Some(&event) = next {
-            self.select(loaded, event, None);
+            self.frame_finding(loaded, next.finding);
         }
     }
 
@@ -276,12 +129,12 @@ impl State {
             return;
         }
         self.finding = Some(finding);
-        self.unfold_finding(loaded, finding);
+        self.question = None;
         (self.event, self.lane, self.folding.visited) = (None, None, None);
         let trace = loaded.run.trace();
         let times = loaded.scene.times(trace);
         let witnesses = witnesses(loaded, finding);
-        let Some(own) = spanned(times, &witnesses) else { return };
+        let Some(own) = spanned(times, &with_releases(loaded, &witnesses)) else { return };
         let span = with_effects(loaded, finding, own);
         let lanes: Vec<Option<usize>> = witnesses.iter().map(|witness| loaded.scene.lane_of(trace, *witness)).collect();
         let endless = witnesses
@@ -337,6 +190,14 @@ pub(super) fn witnesses(loaded: &Loaded, finding: usize) -> Vec<EventId> {
     events.filter(|event| event.index() < known).collect()
 }
 
+/// Adds the end of each hold that a witness begins, because the finding may be about how long it lasts.
+fn with_releases(loaded: &Loaded, witnesses: &[EventId]) -> Vec<EventId> {
+    loaded.run.facts(|facts| {
+        let releases = witnesses.iter().filter_map(|witness| facts.holds().began_at(*witness)?.release);
+        witnesses.iter().copied().chain(releases).collect()
+    })
+}
+
 /// The time range that covers `events`.
 fn spanned(times: Times<'_>, events: &[EventId]) -> Option<Span> {
     let moments = events.iter().map(|event| times.at(*event));
@@ -374,18 +235,6 @@ pub(super) fn lanes_of_witnesses(loaded: &Loaded, finding: usize) -> Vec<usize> 
     witnesses(loaded, finding).into_iter().filter_map(|witness| loaded.scene.lane_of(trace, witness)).collect()
 }
 
-/// Yields the events of the lane's blocks around `event` in trace order. It takes two binary searches per track.
-fn around(lane: &Lane, event: EventId) -> impl Iterator<Item = EventId> {
-    lane.tracks.iter().flat_map(move |track| {
-        let place = first_block(track, |begin| begin < event);
-        let after = first_block(track, |begin| begin <= event);
-        (place.saturating_sub(NEAR)..(after + 1).min(track.len())).flat_map(|index| {
-            let block = track.block(index);
-            [Some(block.begin), block.end].into_iter().flatten()
-        })
-    })
-}
-
 /// The index of the first block of `track` for whose first event `before` returns false.
 fn first_block(track: &Track, before: impl Fn(EventId) -> bool) -> usize {
     let (mut low, mut high) = (0, track.len());
@@ -400,13 +249,7 @@ fn first_block(track: &Track, before: impl Fn(EventId) -> bool) -> usize {
     low
 }
 
-fn first_of(track: &Track, times: Times<'_>, view: Span) -> Option<EventId> {
-    let place = first_block(track, |begin| times.at(begin) < view.begin);
-    let event = (place < track.len()).then(|| track.block(place).begin)?;
-    view.contains(times.at(event)).then_some(event)
-}
-
-/// The first and last event of the longest block of `lane` that `event` began or ended.
+/// The first and last event of the longest block of `lane` that `event` began, or else ended.
 fn block_of(lane: &Lane, event: EventId) -> Option<(EventId, Option<EventId>)> {
     let near = lane.tracks.iter().flat_map(|track| {
         let place = first_block(track, |begin| begin < event);
@@ -414,10 +257,11 @@ fn block_of(lane: &Lane, event: EventId) -> Option<(EventId, Option<EventId>)> {
         (place.saturating_sub(NEAR)..last).map(|index| track.block(index))
     });
     let own = near.filter(|block| block.begin == event || block.end == Some(event));
-    own.map(|block| (block.begin, block.end)).max_by_key(|(begin, end)| match end {
-        None => (u32::MAX, Reverse(*begin)),
-        Some(end) => (end.0.saturating_sub(begin.0), Reverse(*begin)),
-    })
+    let length = |block: &Block| block.end.map_or(u32::MAX, |end| end.0.saturating_sub(block.begin.0));
+    // A click selects the event that began a block, which also ended the block before it.
+    let begins = |block: &Block| block.begin == event && length(block) > 0;
+    let best = own.max_by_key(|block| (begins(block), length(block), Reverse(block.begin)))?;
+    Some((best.begin, best.end))
 }
 
 /// Widens `span` by the fractions `before` and `after` of its length, and to at least `at_least` ns.

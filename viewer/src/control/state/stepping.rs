@@ -10,6 +10,7 @@ use super::navigation::Step;
 use super::{Effect, Loaded, State};
 use crate::analysis::statements::{event_of, statement_of};
 use crate::control::command::Command;
+use crate::control::tab::Tab;
 
 /// A statement that the user stepped to. It stays selected while the event that was selected with it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +95,7 @@ impl State {
         }
         self.stepped = Some(Stepped { statement, event: self.event });
         self.visited = None;
-        (self.moment, self.touched, self.shows_source) = (None, true, true);
+        (self.moment, self.touched, self.tab) = (None, true, Tab::Source);
         self.went(loaded);
         self.remember(before, step);
     }

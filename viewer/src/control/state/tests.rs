@@ -18,7 +18,7 @@ use peerscope_trace::testing::trace_from_jsonl;
 use proptest::prelude::*;
 
 use super::{Effect, Loaded, Settings, State, Theme, told};
-use crate::control::command::{Command, NAMED};
+use crate::control::command::{self, Command};
 use crate::data::lane::Subject;
 use crate::data::run::Run;
 use crate::data::scene::Scene;
@@ -72,6 +72,13 @@ fn assert_sane(state: &State, loaded: &Loaded, after: &Command) {
     let findings = loaded.report.as_ref().map_or(0, |report| report.findings.len());
     assert!(state.finding.is_none_or(|finding| finding < findings), "{after:?}");
     assert!(state.event.is_none_or(|event| (event.0 as usize) < loaded.run.trace().len()), "{after:?}");
+}
+
+/// The command that goes to the lane of an event.
+fn visit(loaded: &Loaded, event: u32) -> Command {
+    let event = EventId(event);
+    let lane = loaded.scene.lane_of(loaded.run.trace(), event);
+    lane.map_or(Command::Select(event), |lane| Command::SelectOnLane { event, lane })
 }
 
 fn at(loaded: &Loaded, event: EventId) -> i64 {
@@ -189,76 +196,6 @@ fn findings_are_walked_in_the_order_of_their_list() {
 }
 
 #[test]
-fn witnesses_are_visited_in_order() {
-    let loaded = loaded(TWO_LEADERS);
-    let report = loaded.report.as_ref().expect("the run has a report");
-    let mut state = opened(&loaded);
-    run(&mut state, &loaded, &[Command::NextFinding]);
-    let proof = &report.findings[state.finding.expect("one is selected")].witnesses;
-    for witness in proof {
-        run(&mut state, &loaded, &[Command::NextWitness]);
-        assert_eq!(state.event, Some(EventId(witness.event)));
-        assert!(state.view.contains(at(&loaded, EventId(witness.event))));
-    }
-    run(&mut state, &loaded, &[Command::NextWitness]);
-    assert_eq!(state.event, proof.last().map(|witness| EventId(witness.event)));
-    run(&mut state, &loaded, &[Command::PreviousWitness]);
-    assert_eq!(state.event, proof.iter().rev().nth(1).map(|witness| EventId(witness.event)));
-}
-
-#[test]
-fn arrows_walk_along_a_lane_and_back() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened(&loaded);
-    run(&mut state, &loaded, &[Command::NextOnLane]);
-    let (first, lane) = (state.event.expect("one is selected"), state.lane.expect("it has a lane"));
-    let mut way = vec![first];
-    loop {
-        run(&mut state, &loaded, &[Command::NextOnLane]);
-        assert_eq!(state.lane, Some(lane));
-        let event = state.event.expect("it stays selected");
-        if event == *way.last().expect("it is not empty") {
-            break;
-        }
-        assert!(event > *way.last().expect("it is not empty"));
-        way.push(event);
-    }
-    // No event of the lane is skipped.
-    let tracks = loaded.scene.lanes[lane].tracks.iter();
-    let blocks = tracks.flat_map(|track| (0..track.len()).map(|index| track.block(index)));
-    let mut all: Vec<EventId> = blocks.flat_map(|block| [Some(block.begin), block.end]).flatten().collect();
-    all.sort();
-    all.dedup();
-    all.retain(|event| *event >= first);
-    assert_eq!(way, all);
-    for event in way.iter().rev().skip(1) {
-        run(&mut state, &loaded, &[Command::PreviousOnLane]);
-        assert_eq!(state.event, Some(*event));
-    }
-}
-
-#[test]
-fn arrows_reach_every_lane_with_events() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened(&loaded);
-    run(&mut state, &loaded, &[Command::NextOnLane]);
-    let mut lanes = vec![state.lane];
-    for _ in 0..loaded.scene.lanes.len() {
-        run(&mut state, &loaded, &[Command::LaneBelow]);
-        if lanes.last() != Some(&state.lane) {
-            lanes.push(state.lane);
-        }
-    }
-    let with_events = |lane: &usize| loaded.scene.is_occupied(loaded.run.trace(), *lane, state.view, None);
-    let expected: Vec<Option<usize>> = (0..loaded.scene.lanes.len()).filter(with_events).map(Some).collect();
-    assert_eq!(lanes, expected);
-    for lane in expected.iter().rev().skip(1) {
-        run(&mut state, &loaded, &[Command::LaneAbove]);
-        assert_eq!(state.lane, *lane);
-    }
-}
-
-#[test]
 fn selecting_moves_the_view_only_for_an_event_out_of_view() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
@@ -292,7 +229,7 @@ fn back_skips_the_small_steps_of_one_move() {
 }
 
 #[test]
-fn click_keeps_the_view_and_arrow_keys_follow_the_clicked_lane() {
+fn click_keeps_the_view() {
     let loaded = loaded(TWO_LEADERS);
     let is_lock = |lane: &usize| matches!(loaded.scene.lanes[*lane].subject, Subject::Lock(_));
     let lane = (0..loaded.scene.lanes.len()).find(is_lock).expect("the trace has a lock");
@@ -307,16 +244,13 @@ fn click_keeps_the_view_and_arrow_keys_follow_the_clicked_lane() {
     run(&mut state, &loaded, &[Command::Click { event: Some(begun), lane: Some(lane) }]);
     assert_eq!((state.view, state.scroll, state.collapsed.clone()), before);
     assert_eq!((state.event, state.lane), (Some(begun), Some(lane)));
-    run(&mut state, &loaded, &[Command::NextOnLane]);
-    assert_eq!(state.lane, Some(lane));
-    assert!(state.event > Some(begun), "the lane has more events");
 }
 
 #[test]
 fn back_restores_the_selection() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
-    run(&mut state, &loaded, &[Command::NextFinding, Command::NextWitness]);
+    run(&mut state, &loaded, &[Command::NextFinding, Command::Select(EventId(3))]);
     let all = |state: &State| (state.view, state.scroll, state.finding, state.event, state.lane);
     let proof = all(&state);
     assert!(state.finding.is_some() && state.event.is_some());
@@ -324,7 +258,7 @@ fn back_restores_the_selection() {
         vec![Command::Click { event: Some(EventId(0)), lane: None }],
         vec![Command::Click { event: None, lane: None }],
         vec![Command::ClearSelection],
-        vec![Command::NextOnLane, Command::NextOnLane, Command::LaneBelow, Command::PreviousEvent],
+        vec![Command::NextEvent, Command::NextEvent, Command::PreviousEvent],
     ];
     for stray in strays {
         run(&mut state, &loaded, &stray);
@@ -372,7 +306,7 @@ fn out_of_range_indexes_are_ignored() {
 #[test]
 fn without_a_run_only_file_and_quit_commands_have_effects() {
     let mut state = State::new(Settings::default());
-    for named in NAMED {
+    for named in command::named() {
         let effect = state.apply(&named.command, None);
         let expected = match named.command {
             Command::AskForFiles => Some(Effect::AskForFiles),
@@ -382,7 +316,7 @@ fn without_a_run_only_file_and_quit_commands_have_effects() {
             Command::Quit => Some(Effect::Quit),
             _ => None,
         };
-        assert_eq!(effect, expected, "{}", named.name);
+        assert_eq!(effect, expected, "{}", named.title);
     }
     assert_eq!((state.event, state.finding, state.touched), (None, None, false));
     assert_eq!(state.settings.theme, Theme::Light);
@@ -435,12 +369,14 @@ fn any_command() -> impl Strategy<Value = Command> {
     let moment = prop_oneof![any::<i64>(), -200_i64..200_000];
     let span = (moment.clone(), moment.clone()).prop_map(|(begin, end)| Command::Show(Span::new(begin, end)));
     prop_oneof![
-        8 => (0..NAMED.len()).prop_map(|place| NAMED[place].command.clone()),
+        8 => (0..command::named().count()).prop_map(|place| command::named().nth(place).expect("it is counted").command.clone()),
         1 => span,
         1 => (moment.clone(), any::<f64>()).prop_map(|(at, factor)| Command::ZoomAt { at, factor }),
         1 => moment.clone().prop_map(Command::PanBy),
         1 => any::<f64>().prop_map(Command::ScrollBy),
         1 => moment.clone().prop_map(Command::GoTo),
+        1 => moment.clone().prop_map(Command::MoveCursor),
+        1 => (0_u32..40).prop_map(|event| Command::CursorTo(EventId(event))),
         1 => moment.prop_map(Command::Mark),
         1 => any::<u32>().prop_map(|event| Command::Select(EventId(event))),
         2 => (0_u32..40).prop_map(|event| Command::Select(EventId(event))),
@@ -478,19 +414,4 @@ proptest! {
             }
         });
     }
-}
-
-#[test]
-fn brackets_lead_to_the_other_end_of_a_message_and_back() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened(&loaded);
-    let trace = loaded.run.trace();
-    let recv = trace.events().find(|event| event.kind_name() == "rpc.recv").expect("a request arrives").id();
-    run(&mut state, &loaded, &[Command::Select(recv), Command::CameFrom]);
-    let sent = state.event.expect("an event");
-    assert_eq!(trace.event(sent).kind_name(), "rpc.send");
-    run(&mut state, &loaded, &[Command::LedTo]);
-    assert_eq!(state.event, Some(recv));
-    run(&mut state, &loaded, &[Command::ClearSelection, Command::CameFrom, Command::LedTo]);
-    assert_eq!(state.event, None, "without a selection, nothing is selected");
 }

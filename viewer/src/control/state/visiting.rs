@@ -8,7 +8,6 @@ use super::navigation::Step;
 use super::stepping::Stepped;
 use super::{Effect, Loaded, State};
 use crate::control::tab::Tab;
-use crate::control::view::View;
 use crate::input::ask::counts::Counts;
 use crate::input::ask::{Request, Scope};
 use crate::input::source::split;
@@ -101,7 +100,7 @@ impl State {
         self.visited = Some(Visited { src, execution: None, row, is_chosen: true, event: self.event });
     }
 
-    /// Shows the source pane, which has the list. The main view stays.
+    /// Shows the source pane, which has the list.
     pub(super) fn show_executions(&mut self, loaded: &Loaded) -> Option<Effect> {
         if self.source_location(loaded).is_none() {
             return Some(Effect::Say("select an event that has a source location"));
@@ -111,9 +110,7 @@ impl State {
 
     /// Selects the execution after or before the selected one, or else after or before the selected event.
     pub(super) fn step_to_execution(&mut self, loaded: &Loaded, forward: bool) -> Option<Effect> {
-        let Some(executions) = loaded.answers.executions() else {
-            return Some(Effect::Say("click a line in the source pane to list its executions"));
-        };
+        let executions = loaded.answers.executions()?;
         let (before, after) = match self.execution(loaded) {
             Some(index) => (index.checked_sub(1), index + 1),
             None => {
@@ -138,7 +135,6 @@ impl State {
         let Some(list) = loaded.answers.list() else { return };
         let Some(execution) = list.request.ready().and_then(|executions| executions.all.get(index)) else { return };
         let before = self.place();
-        self.show(View::Timeline, loaded);
         match execution.event {
             Some(event) => self.select(loaded, event, None),
             None => (self.event, self.lane) = (None, None),
@@ -153,7 +149,6 @@ impl State {
         self.visited = Some(Visited { src, execution, row: None, is_chosen: true, event: self.event });
         self.stepped = None;
         self.moment = None;
-        self.shows_source = true;
         self.went(loaded);
         self.remember(before, Step::Large);
     }

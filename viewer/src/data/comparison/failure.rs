@@ -19,7 +19,7 @@ impl<'t> Failure<'t> {
         let event = facts.failures().first().map(|failure| failure.event).or_else(panic)?;
         let has_ids = !trace.tables().rpcs.is_empty() || !trace.tables().messages.is_empty();
         // A message without an id adds nothing to a causal past.
-        let is_order_known = has_ids && facts.guesses().pairs().is_empty();
+        let is_order_known = has_ids && trace.pairs().all().iter().all(|pair| pair.is_edge);
         let past = if is_order_known { Stories::new(facts).whole_past(event) } else { None };
         Some(Failure { trace, event, past: past.unwrap_or_default() })
     }

@@ -3,8 +3,6 @@
 //! Most nodes of the tree are leaves, so each packs a [`Node`] into 28 bytes. Times are stored as 32-bit offsets from
 //! the start of the leaf's first block.
 
-use peerscope_detect::finding::Severity;
-
 use super::{LEAF, Node};
 
 /// Marks an offset of about 4 s or more, which does not fit. The blocks are then read directly, which is cheap because
@@ -22,7 +20,7 @@ pub(super) struct Leaf {
     length: u32,
     /// The index of the longest block within this leaf.
     longest: u8,
-    pub(super) worst: Option<Severity>,
+
     pub(super) grade: u8,
 }
 
@@ -38,7 +36,7 @@ impl Leaf {
             busy: distance(node.busy),
             length: distance(node.length),
             longest: (node.longest as usize % LEAF) as u8,
-            worst: node.worst,
+
             grade: node.grade,
         }
     }
@@ -56,7 +54,7 @@ impl Leaf {
             busy: i64::from(self.busy),
             length: i64::from(self.length),
             longest: (place * LEAF) as u32 + u32::from(self.longest),
-            worst: self.worst,
+
             grade: self.grade,
         })
     }

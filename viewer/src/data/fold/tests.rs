@@ -1,11 +1,10 @@
 //! Tests the level-of-detail tree that merges small timeline blocks. Its results are compared with a linear scan of all
 //! blocks, and its cost is measured by counting the nodes visited.
 
-use peerscope_detect::finding::Severity;
 use proptest::prelude::*;
 
 use super::walk::{VISITS, touches};
-use super::{Estimate, Fold, Grain, Piece, worse};
+use super::{Estimate, Fold, Grain, Piece};
 use crate::time::timescale::Span;
 
 type Blocks = Vec<(i64, i64)>;
@@ -33,7 +32,7 @@ fn length((begin, end): (i64, i64)) -> i64 {
 }
 
 /// The reference implementation: computes the pieces with a linear scan.
-fn linear_scan(blocks: &Blocks, marks: &[(usize, Severity)], visible: Span, grain: Grain) -> Vec<Piece> {
+fn linear_scan(blocks: &Blocks, visible: Span, grain: Grain) -> Vec<Piece> {
     let wide = grain.widen(visible);
     let (mut all, mut cell, mut open) = (Vec::<Piece>::new(), i64::MIN, false);
     let mut last_begins: Vec<i64> = Vec::new();
@@ -48,7 +47,7 @@ fn linear_scan(blocks: &Blocks, marks: &[(usize, Severity)], visible: Span, grai
         if !long {
             cell = cell.max(own_cell);
         }
-        let worst = marks.iter().filter(|mark| mark.0 == index).map(|mark| mark.1).min();
+
         match all.last_mut().filter(|_| open && !long && same_cell) {
             Some(last) => {
                 last_begins.last_mut().into_iter().for_each(|last| *last = begin.max(*last));
@@ -59,12 +58,11 @@ fn linear_scan(blocks: &Blocks, marks: &[(usize, Severity)], visible: Span, grai
                     last.longest = index as u32;
                 }
                 last.busy = last.busy.saturating_add(length((begin, end)));
-                last.worst = worse(last.worst, worst);
             }
             None => {
                 last_begins.push(begin);
                 let (first, busy) = (index as u32, length((begin, end)));
-                all.push(Piece { first, count: 1, begin, end, longest: first, busy, worst, grade: 0 });
+                all.push(Piece { first, count: 1, begin, end, longest: first, busy, grade: 0 });
             }
         }
         open = !long;
@@ -152,13 +150,6 @@ fn leaves_that_overflow_their_encoding_are_summed_correctly() {
 }
 
 #[test]
-fn marking_an_out_of_range_index_does_nothing() {
-    let mut fold = fold_of(&vec![(0, 1), (2, 3)]);
-    fold.mark(2, Severity::Error);
-    assert_eq!([0, 1, 2].map(|index| fold.severity(index)), [None; 3]);
-}
-
-#[test]
 fn block_that_began_long_before_the_view_is_found() {
     // One slow message among thousands that arrived at once.
     let mut blocks: Blocks = (0..5_000).map(|at| (at * 10, at * 10 + 1)).collect();
@@ -225,20 +216,17 @@ fn bursts_and_pauses_keep_the_cost_bounded() {
 }
 
 #[test]
-fn a_violation_of_a_microsecond_among_ten_million_stays_visible() {
+fn a_leader_of_a_microsecond_among_ten_million_stays_visible() {
     let blocks: Blocks = (0..10_000_000).map(|at| (at * 2_000, at * 2_000 + 1_000)).collect();
-    let mut fold = fold_of(&blocks);
-    fold.mark(7_654_321, Severity::Error);
-    fold.mark(7_654_321, Severity::Info);
+    let fold = fold_of(&blocks).graded((0..blocks.len()).map(|index| u8::from(index == 7_654_321)).collect());
     let mut smallest = 1;
     while smallest < blocks.len() as i64 * 2_000 {
         let at = 7_654_321 * 2_000;
         let visible = Span::new(at - smallest * 300, at + smallest * 300);
         let found = pieces(&fold, &blocks, visible, Grain::new(smallest));
-        let marked: Vec<_> = found.iter().filter(|piece| piece.worst == Some(Severity::Error)).collect();
+        let marked: Vec<_> = found.iter().filter(|piece| piece.grade == 1).collect();
         assert_eq!(marked.len(), 1, "with pieces of {smallest} ns");
         assert!(marked[0].begin <= at && at < marked[0].end);
-        assert!(found.iter().all(|piece| piece.worst != Some(Severity::Info)), "the worse severity wins");
         smallest *= 8;
     }
     let bytes = size_of_val(&fold.leaves[..])
@@ -303,25 +291,19 @@ fn views() -> impl Strategy<Value = (Span, i64)> {
     prop_oneof![3 => usual, 1 => wild]
 }
 
-fn severities() -> impl Strategy<Value = Severity> {
-    prop_oneof![Just(Severity::Error), Just(Severity::Warning), Just(Severity::Info)]
-}
-
 proptest! {
     #![proptest_config(crate::test_support::seeded())]
 
     #[test]
-    fn tree_matches_a_linear_scan(blocks in any_blocks(), view in views(), all in any::<bool>(),
-                                            marks in prop::collection::vec((any::<prop::sample::Index>(), severities()), 0..6)) {
+    fn tree_matches_a_linear_scan(blocks in any_blocks(), view in views(), all in any::<bool>()) {
         let (visible, smallest) = view;
         let mut grain = Grain::new(smallest);
         if all {
             grain.smallest = i64::MAX;
         }
-        let mut fold = fold_of(&blocks);
-        let marks: Vec<_> = marks.iter().filter(|_| !blocks.is_empty()).map(|(index, severity)| (index.index(blocks.len()), *severity)).collect();
-        marks.iter().for_each(|(index, severity)| fold.mark(*index, *severity));
-        prop_assert_eq!(pieces(&fold, &blocks, visible, grain), linear_scan(&blocks, &marks, visible, grain));
+        let fold = fold_of(&blocks);
+
+        prop_assert_eq!(pieces(&fold, &blocks, visible, grain), linear_scan(&blocks,  visible, grain));
     }
 
     #[test]

@@ -125,13 +125,13 @@ impl<'f, T: Fn(usize) -> (i64, i64), E: FnMut(Piece) -> ControlFlow<()>> Walk<'f
     }
 
     fn emit(&mut self, run: &Run) -> ControlFlow<()> {
-        let Node { begin, last_begin, end, busy, longest, worst, grade, .. } = run.sum;
+        let Node { begin, last_begin, end, busy, longest, grade, .. } = run.sum;
         // The last block of a run may be an instantaneous event in the view's first ns.
         if !touches(begin, end, self.visible) && !touches(last_begin, end, self.visible) {
             return ControlFlow::Continue(());
         }
         let (first, count) = (run.first as u32, run.count as u32);
-        (self.each)(Piece { first, count, begin, end, longest, busy, worst, grade })
+        (self.each)(Piece { first, count, begin, end, longest, busy, grade })
     }
 }
 

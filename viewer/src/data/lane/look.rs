@@ -1,5 +1,5 @@
 //! Defines [`Look`], the kinds of blocks on the timeline: Raft roles, waits, lock holds, single events and others. A
-//! block's kind determines its color and pattern.
+//! block's kind determines its color.
 
 /// The kind of a block. [`crate::render::colors`] defines a style for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -19,6 +19,14 @@ pub enum Look {
     OtherRole,
     /// A peer is not running.
     Down,
+    /// No leader of a cluster can reach a majority, as far as the trace shows.
+    NoLeader,
+    /// Two leaders of one term can each reach a majority.
+    TwoLeaders,
+    /// A message that was sent, and is not known to be lost.
+    Sent,
+    /// A message that was sent and lost.
+    Lost,
     /// A task is alive.
     Alive,
     /// Tasks of one spawn site are alive; `Block::depth` and the height show how many.
@@ -59,7 +67,11 @@ pub enum Look {
     OperationUnclear,
     /// A phase of a test.
     Phase,
-    /// The phase in which a test failed, or the event that ended a failed test.
+    /// A step of the tester, such as a call of `one`.
+    Step,
+    /// The network drops, delays or reorders messages, but no peer is cut off.
+    Unreliable,
+    /// The phase or step in which a test failed, or the event that ended a failed test.
     Failed,
     /// An injected fault: an interval if it lasts, as a partition does, and otherwise a single event.
     Fault,
@@ -83,24 +95,67 @@ pub enum Look {
     Write,
     /// Any other event.
     Other,
-    /// A peer's last log index, plotted as height.
-    LogLength,
-    /// A peer's commit index, plotted as height.
-    Committed,
-    /// A peer's applied index, plotted as height.
-    Applied,
 }
 
 impl Look {
+    /// All looks.
+    #[cfg(test)]
+    pub(crate) const ALL: [Look; 46] = {
+        use Look::*;
+        [
+            Follower,
+            Candidate,
+            Leader,
+            PreCandidate,
+            Learner,
+            OtherRole,
+            Down,
+            NoLeader,
+            TwoLeaders,
+            Sent,
+            Lost,
+            Alive,
+            Tasks,
+            Polled,
+            WaitsForLock,
+            WaitsForReply,
+            WaitsForTask,
+            Sleeps,
+            WaitsForOther,
+            Held,
+            HeldContended,
+            HeldShared,
+            HeldByTwo,
+            Queue,
+            Stored,
+            WaitToSend,
+            WaitToReceive,
+            Value,
+            Operation,
+            OperationUnclear,
+            Phase,
+            Step,
+            Unreliable,
+            Failed,
+            Fault,
+            Missing,
+            Vote,
+            Log,
+            Term,
+            Line,
+            ReplyUsed,
+            Invariant,
+            Read,
+            Write,
+            Other,
+            WaitsForTask,
+        ]
+    };
+
     /// Whether this is a Raft role.
     pub(crate) fn is_role(self) -> bool {
         use Look::{Candidate, Follower, Leader, Learner, OtherRole, PreCandidate};
         matches!(self, Follower | Candidate | Leader | PreCandidate | Learner | OtherRole)
-    }
-
-    /// Whether this is one of the step lines that plot a peer's log progress.
-    pub(crate) fn is_level(self) -> bool {
-        matches!(self, Look::LogLength | Look::Committed | Look::Applied)
     }
 
     /// Whether a block of this kind is expected to end, as waits and holds are. A role that is still open at the end of

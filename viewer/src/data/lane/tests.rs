@@ -1,34 +1,8 @@
-//! Tests that a timeline track returns the blocks that it was built from, and that an event cited by a finding marks
-//! the blocks that it began or ended.
+//! Tests the lookup of events and blocks by time.
 
 use peerscope_trace::testing::trace_from_jsonl;
 
 use super::*;
-
-/// The indexes of the blocks that are marked if `event` is a witness. Each block is given as (begin, end).
-fn marked(blocks: &[(u32, Option<u32>)], event: u32) -> Vec<usize> {
-    let lines = (0..10).map(|ts| format!("{{\"ts\":{ts},\"kind\":\"log\",\"msg\":\"\"}}\n"));
-    let trace = trace_from_jsonl(&lines.collect::<String>());
-    let block = |(begin, end): &(u32, Option<u32>)| Block::new(EventId(*begin), end.map(EventId), Look::Held);
-    let blocks: Vec<Block> = blocks.iter().map(block).collect();
-    let mut track = Track::new(Place::Main, Times::new(&trace, 9), &blocks);
-    assert_eq!((0..track.len()).map(|at| track.block(at)).collect::<Vec<_>>(), blocks);
-    track.mark(&[(EventId(event), Severity::Error)]);
-    (0..track.len()).filter(|at| track.fold().severity(*at).is_some()).collect()
-}
-
-#[test]
-fn witness_marks_the_blocks_that_it_began_or_ended() {
-    let blocks = [(0, Some(2)), (2, Some(4)), (5, None)];
-    assert_eq!([marked(&blocks, 0), marked(&blocks, 2), marked(&blocks, 4)], [vec![0], vec![0, 1], vec![1]]);
-    assert_eq!([marked(&blocks, 3), marked(&blocks, 5)], [vec![], vec![2]]);
-}
-
-#[test]
-fn witness_marks_overlapping_blocks_that_began_long_before() {
-    let blocks = [(0, Some(9)), (1, Some(2)), (3, Some(4)), (5, Some(9))];
-    assert_eq!(marked(&blocks, 9), [0, 3]);
-}
 
 #[test]
 fn first_since_finds_the_first_event_at_or_after_a_time() {
@@ -39,7 +13,13 @@ fn first_since_finds_the_first_event_at_or_after_a_time() {
 }
 
 #[test]
-fn single_event_blocks_are_marked() {
-    let blocks = [(1, Some(1)), (4, Some(4)), (4, Some(4))];
-    assert_eq!([marked(&blocks, 4), marked(&blocks, 2)], [vec![1, 2], vec![]]);
+fn the_nearest_block_of_a_piece_may_lie_on_either_side() {
+    let lines = (0..10).map(|at| format!("{{\"ts\":{},\"kind\":\"log\",\"msg\":\"\"}}\n", at * 10));
+    let trace = trace_from_jsonl(&lines.collect::<String>());
+    let times = Times::new(&trace, 90);
+    let blocks =
+        [(0, 1), (2, 3), (6, 6), (8, 9)].map(|(begin, end)| Block::new(EventId(begin), Some(EventId(end)), Look::Held));
+    let track = Track::new(Place::Locks, times, &blocks);
+    let piece = Piece { first: 1, count: 3, begin: 20, end: 90, longest: 1, busy: 20, grade: 0 };
+    assert_eq!([0, 25, 44, 46, 71, 500].map(|at| track.nearest(times, piece, at)), [1, 1, 1, 2, 3, 3]);
 }

@@ -29,7 +29,7 @@ pub(super) fn things(trace: &Trace) -> Things<ChannelId> {
 
 /// Appends the lanes of the group's channels. Unused channels get no lane.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
-    if whose == Whose::Tests {
+    if !whose.has_tasks() {
         return;
     }
     let rows: Vec<&[ChannelId]> = material.channels.of(whose.peer()).collect();

@@ -8,7 +8,7 @@
 //! A `lost` event marks a gap at a known position. The interval is unknown from that position on.
 
 use peerscope_detect::facts::{Facts, Hold, Wait, WaitOn};
-use peerscope_trace::model::{Dense, Event, EventId, EventList, PeerId, Trace};
+use peerscope_trace::model::{Dense, Event, EventId, EventList, Trace};
 use peerscope_trace::read::{Problem, ProblemKind};
 use peerscope_trace::vocabulary::Kind;
 
@@ -92,15 +92,6 @@ pub fn release_behind(trace: &Trace, hold: &Hold) -> Option<EventId> {
     };
     let next = later.iter().take(MOST_EVENTS).find(is_of_lock);
     next.filter(|event| trace.event(*event).kind() == Some(Kind::LockRelease))
-}
-
-/// Returns the last event of `peer` from `begin` up to, but excluding, `end`. Only the last 20,000 events of that range
-/// are searched.
-pub fn last_word_of_peer(trace: &Trace, peer: PeerId, begin: EventId, end: Option<EventId>) -> Option<EventId> {
-    const MOST_EVENTS: usize = 20_000;
-    let last = end.map_or(trace.len(), Dense::index);
-    let events = (begin.index()..last).rev().take(MOST_EVENTS).map(EventId::from_index);
-    events.into_iter().find(|event| trace.event(*event).peer() == Some(peer))
 }
 
 /// The last event in `own` before `end`, or the last of all if `end` is `None`.

@@ -12,26 +12,30 @@ use crate::data::words::names;
 
 /// Appends the lanes of the group's locks.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
-    if whose == Whose::Tests {
+    if !whose.has_tasks() {
         return;
     }
     let (mut blocks, mut steps) = (Vec::new(), Vec::new());
-    for lock in material.locks(whose.peer()) {
+    for row in material.locks(whose.peer()) {
         let mut tracks = Vec::new();
-        holds(material, *lock, &mut steps, &mut blocks);
+        row.iter().for_each(|lock| holds(material, *lock, &mut steps, &mut blocks));
         push_track(&mut tracks, Place::Main, material.times, &mut blocks);
-        queue(material.waits_for_lock(*lock), Look::Queue, &mut steps, &mut blocks);
+        queue(row.iter().flat_map(|lock| material.waits_for_lock(*lock)), Look::Queue, &mut steps, &mut blocks);
         push_track(&mut tracks, Place::Strip(0), material.times, &mut blocks);
-        let (label, about) = label_and_tooltip(material, *lock);
-        lanes.push(Lane { subject: Subject::Lock(*lock), label, about, tracks });
+        let (label, about) = label_and_tooltip(material, row);
+        lanes.push(Lane { subject: Subject::Lock(row[0]), label, about, tracks });
     }
 }
 
-fn label_and_tooltip(material: &Material<'_, '_>, lock: LockId) -> (String, String) {
+fn label_and_tooltip(material: &Material<'_, '_>, row: &[LockId]) -> (String, String) {
     let trace = material.trace;
-    let label = names::lock(material.facts, lock);
-    let taken = material.holds_of_lock(lock).count();
-    let waited = material.waits_for_lock(lock).count();
+    let lock = row[0];
+    let (label, name) = match (row.len(), names::object("lock", trace, lock)) {
+        (1, _) => (names::lock(material.facts, lock), names::full_lock(trace, lock)),
+        (count, name) => (format!("{name} ×{count}"), format!("{name} ({count} instances)")),
+    };
+    let taken = row.iter().flat_map(|lock| material.holds_of_lock(*lock)).count();
+    let waited = row.iter().flat_map(|lock| material.waits_for_lock(*lock)).count();
     let times = |count: usize| if count == 1 { "once".to_owned() } else { format!("{count} times") };
     let src = |event: EventId| trace.event(event).src().map(shown);
     let made = material.made(lock).and_then(src).map(|src| format!(", created at {src}"));
@@ -41,7 +45,7 @@ fn label_and_tooltip(material: &Material<'_, '_>, lock: LockId) -> (String, Stri
         format!(", first by {}{at}", names::author(trace, first))
     });
     let (made, first) = (made.unwrap_or_default(), first.unwrap_or_default());
-    let name = names::full_lock(trace, lock);
+
     let about = match taken {
         0 => format!("Lock {name}{made}: never acquired; waited for {}.", times(waited)),
         _ => format!("Lock {name}{made}: acquired {}{first}; waited for {}.", times(taken), times(waited)),
@@ -96,6 +100,7 @@ impl Step {
 
 /// Appends one block per hold of `lock`. If any holds overlap, the blocks show the number of holders instead.
 fn holds(material: &Material<'_, '_>, lock: LockId, steps: &mut Vec<Step>, blocks: &mut Vec<Block>) {
+    let first = blocks.len();
     let mut last_end = EventId(0);
     let mut overlap = false;
     for (hold, contended) in material.holds_of_lock(lock) {
@@ -105,7 +110,7 @@ fn holds(material: &Material<'_, '_>, lock: LockId, steps: &mut Vec<Step>, block
     if !overlap {
         return;
     }
-    blocks.clear();
+    blocks.truncate(first);
     steps.clear();
     for (hold, contended) in material.holds_of_lock(lock) {
         let (contended, shared) = (i32::from(contended), i32::from(hold.mode == Mode::Shared));

@@ -5,16 +5,20 @@
 //! and not on how many peers and tasks there are.
 
 mod contention;
+mod instances;
+
+use std::collections::BTreeMap;
 
 use peerscope_detect::facts::{Facts, Hold, Wait, WaitOn};
 use peerscope_trace::model::{
-    ChannelId, ClientId, Dense, Event, EventId, Grouped, LockId, PeerId, TestId, Trace, VariableId,
+    ChannelId, ClientId, Dense, Event, EventId, Grouped, LockId, PeerId, PeerScope, TestId, Trace, VariableId,
 };
 use peerscope_trace::value::Term;
 use peerscope_trace::vocabulary::{Body, Kind};
 
 use self::contention::contended;
 use super::known::{self, Known};
+use super::leaders::{self, Cluster};
 use super::owners::{Job, Owners, Writer};
 use super::shelf::{Shelf, shelf};
 use super::tasks::point_look;
@@ -34,6 +38,10 @@ pub struct Material<'f, 't> {
     pub trace: &'t Trace,
     /// The times of the trace's events.
     pub times: Times<'f>,
+    /// Their clock times, for durations in labels.
+    pub clock: Times<'f>,
+    /// The clusters that get a lane for their leaders.
+    pub(super) clusters: BTreeMap<PeerScope, Cluster<'f>>,
     /// Which files are missing events.
     known: Known,
     owners: Owners,
@@ -54,7 +62,10 @@ pub struct Material<'f, 't> {
     untasked: Grouped<EventId>,
     untasked_holds: Grouped<u32>,
     jobs: Grouped<Job>,
-    locks: Grouped<LockId>,
+    /// Indexes into `lock_rows`.
+    locks: Grouped<u32>,
+    /// The locks of each lane.
+    lock_rows: Vec<Vec<LockId>>,
     /// Indexes into `holds` and `waits`, grouped by job.
     job_holds: Grouped<u32>,
     job_waits: Grouped<u32>,
@@ -92,9 +103,11 @@ fn polls(trace: &Trace, owners: &Owners) -> Grouped<EventId> {
     Grouped::new(owners.jobs(), || found.iter().copied())
 }
 
-/// For each channel, variable and client, the first one on its lane, which names the lane. `None` if it has no lane.
+/// For each lock, channel, variable and client, the first one on its lane, which names the lane. `None` if it has no lane.
 #[derive(Debug)]
 pub struct Shared {
+    /// Locks.
+    pub locks: Vec<Option<LockId>>,
     /// Channels.
     pub channels: Vec<Option<ChannelId>>,
     /// Shared variables.
@@ -112,7 +125,7 @@ pub(super) fn group(peer: Option<PeerId>) -> usize {
 
 impl<'f, 't> Material<'f, 't> {
     /// Builds the indexes from `facts`.
-    pub fn new(facts: &'f Facts<'t>, times: Times<'f>) -> Self {
+    pub fn new(facts: &'f Facts<'t>, times: Times<'f>, clock: Times<'f>) -> Self {
         let trace = facts.trace();
         let peers = trace.peers().len();
         let shelves = Shelves::new(trace);
@@ -128,10 +141,12 @@ impl<'f, 't> Material<'f, 't> {
         });
         let used = |lock: &LockId| !lock_holds.of(lock.index()).is_empty() || !lock_waits.of(lock.index()).is_empty();
         let used: Vec<LockId> = trace.locks().ids().filter(used).collect();
-        Material {
+        let mut material = Material {
             facts,
             trace,
             times,
+            clock,
+            clusters: leaders::clusters(facts),
             tests: Grouped::new(trace.tests().len() + 1, || shelves.tests.iter().copied()),
             roles: Grouped::new(peers, || shelves.roles.iter().copied()),
             turns: Grouped::new(peers, || shelves.turns.iter().copied()),
@@ -142,7 +157,8 @@ impl<'f, 't> Material<'f, 't> {
                 hold.task.is_none().then(|| group(trace.event(hold.acquire).peer()))
             }),
             jobs: Grouped::new(peers + 1, || jobs.iter().map(|job| (group(job.peer), *job))),
-            locks: Grouped::new(peers + 1, || used.iter().map(|lock| (group(owners.lock(*lock)), *lock))),
+            locks: Grouped::default(),
+            lock_rows: Vec::new(),
             job_holds: grouped(owners.jobs(), &holds, |hold| job(hold.acquire)),
             job_waits: grouped(owners.jobs(), &waits, |wait| job(wait.begin)),
             channels: channels::things(trace),
@@ -165,10 +181,14 @@ impl<'f, 't> Material<'f, 't> {
             owners,
             holds,
             waits,
-        }
+        };
+        let rows = instances::rows(&material, &used);
+        material.locks = grouped(peers + 1, &rows, |(group, _)| Some(*group));
+        material.lock_rows = rows.into_iter().map(|(_, row)| row).collect();
+        material
     }
 
-    /// The groups in display order: the tests, then the peers by test and cluster, then everything without a peer.
+    /// The groups in display order: the tests, each cluster with its leaders and its peers, and the rest.
     pub fn groups(&self) -> Vec<Whose> {
         let peers = self.trace.peers();
         let mut ids: Vec<PeerId> = peers.ids().collect();
@@ -176,13 +196,23 @@ impl<'f, 't> Material<'f, 't> {
             let scope = peers.scope(*peer);
             (scope.test, scope.cluster, peers.id(*peer), *peer)
         });
-        let peers = ids.into_iter().map(Whose::Peer);
-        std::iter::once(Whose::Tests).chain(peers).chain([Whose::Nobody]).collect()
+        let mut groups = vec![Whose::Tests];
+        for cluster in ids.chunk_by(|one, next| peers.scope(*one) == peers.scope(*next)) {
+            groups.push(Whose::Leaders(cluster[0]));
+            groups.extend(cluster.iter().copied().map(Whose::Peer));
+        }
+        groups.push(Whose::Nobody);
+        groups
     }
 
-    /// Returns which channels, variables and clients share lanes.
+    /// Returns which locks, channels, variables and clients share lanes.
     pub fn shared(self) -> Shared {
+        let mut locks = vec![None; self.trace.locks().len()];
+        for row in &self.lock_rows {
+            row.iter().for_each(|lock| locks[lock.index()] = Some(row[0]));
+        }
         Shared {
+            locks,
             channels: self.channels.namesakes(),
             variables: self.variables.namesakes(),
             clients: self.clients.namesakes(),
@@ -251,9 +281,9 @@ impl<'f, 't> Material<'f, 't> {
         self.jobs.of(group(peer))
     }
 
-    /// The locks of `peer` (or of no peer) that were ever acquired or waited for, sorted by id.
-    pub fn locks(&self, peer: Option<PeerId>) -> &[LockId] {
-        self.locks.of(group(peer))
+    /// The locks of `peer` (or of no peer) that were ever acquired or waited for, lane by lane.
+    pub fn locks(&self, peer: Option<PeerId>) -> impl Iterator<Item = &[LockId]> {
+        self.locks.of(group(peer)).iter().map(|row| self.lock_rows[*row as usize].as_slice())
     }
 
     /// The holds of `job` in order of acquisition, each with whether it was contended.

@@ -30,7 +30,7 @@ pub(super) fn things(trace: &Trace) -> Things<ClientId> {
 
 /// Appends the lanes of the group's clients.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
-    if whose == Whose::Tests {
+    if !whose.has_tasks() {
         return;
     }
     let table = &material.trace.tables().clients;

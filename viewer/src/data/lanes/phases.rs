@@ -1,20 +1,13 @@
-//! Builds the timeline lanes for tests, which show each test's phases and the faults that it injects.
-//!
-//! A fault is drawn as an interval if a later event undoes it:
-//!
-//! - `partition` lasts until `heal` or the next partition.
-//! - `disconnect` lasts until `connect`, and `crash` until `restart`, for each peer that it names.
-//! - `delay`, `drop`, `reorder` and `pause` last until `heal`, if they apply to all messages.
-//!
-//! The end of the test ends all faults. A fault is drawn as a single event if it applies to one message (it has a
-//! `detail` field), or if nothing undoes it.
+//! Builds the timeline lanes for tests, which show each test's phases, the tester's steps and the state of the network.
 
-use peerscope_trace::model::{Event, EventId, TestId};
+use std::collections::BTreeMap;
+
+use peerscope_trace::model::{Event, EventId, SourceId, TestId};
 use peerscope_trace::value::Id;
 use peerscope_trace::vocabulary::{Body, Kind};
 
-use super::material::{Material, NEVER};
-use super::{Whose, push_track, shown};
+use super::material::Material;
+use super::{Whose, network, push_track, shown};
 use crate::data::lane::{Block, Lane, Look, Place, Subject};
 
 /// The lanes of all tests.
@@ -27,14 +20,10 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     for (test, events) in material.tests().filter(|(test, events)| test.is_some() || !events.iter().all(ends)) {
         let mut walk = Walk::default();
         events.iter().for_each(|event| walk.event(material.trace.event(*event)));
-        walk.open.iter().for_each(|fault| walk.done.push((fault.begin, fault.lasts.then_some(NEVER))));
         let mut tracks = Vec::new();
         push_track(&mut tracks, Place::Main, material.times, &mut walk.phases);
-        for (place, mut strip) in (0_u8..).zip(strips(&mut walk.done)) {
-            push_track(&mut tracks, Place::Strip(place), material.times, &mut strip);
-        }
-        let brief = walk.done.iter().filter(|(_, end)| end.is_none());
-        walk.points.extend(brief.map(|(begin, _)| Block::point(*begin, Look::Fault)));
+        push_track(&mut tracks, Place::Main, material.times, &mut walk.steps);
+        walk.points.extend(network::track(material, events, &mut tracks));
         push_track(&mut tracks, Place::Points, material.times, &mut walk.points);
         let (label, about) = label_and_tooltip(material, test);
         lanes.push(Lane { subject: Subject::Test(test), label, about, tracks });
@@ -44,24 +33,8 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
 fn label_and_tooltip(material: &Material<'_, '_>, test: Option<TestId>) -> (String, String) {
     let Some(test) = test else { return ("run".to_owned(), "Phases and faults outside any test.".to_owned()) };
     let name = shown(&material.trace.tests().name(test));
-    let about = format!("Phases of test “{name}”, and the faults that it injects.");
+    let about = format!("Phases and steps of test “{name}”; below, the faults that it injects.");
     (format!("test {name}"), about)
-}
-
-/// The maximum number of faults that are tracked as open at once, so that a malformed file cannot take quadratic time.
-const OPEN_FAULTS: usize = 64;
-
-/// How many strips of faults a test has at most.
-const STRIPS: usize = 4;
-
-/// A fault that is still in effect.
-struct Open<'t> {
-    begin: EventId,
-    what: &'t str,
-    /// The peers for which it has not been undone yet.
-    peers: Vec<Id<'t>>,
-    /// Whether it is drawn as an interval even if nothing undoes it.
-    lasts: bool,
 }
 
 /// Whether `verdict` means that the test failed.
@@ -73,36 +46,47 @@ fn is_failure(verdict: Option<&str>) -> bool {
 #[derive(Default)]
 struct Walk<'t> {
     phases: Vec<Block>,
+    steps: Vec<Block>,
     points: Vec<Block>,
-    open: Vec<Open<'t>>,
-    /// The first and last event of each fault. The end is [`NEVER`] if it stays open, and `None` if it is
-    /// instantaneous.
-    done: Vec<(EventId, Option<EventId>)>,
+    /// The steps that have not returned, as indexes into `steps`, by file and span.
+    open: BTreeMap<(SourceId, Option<Id<'t>>), usize>,
 }
 
 impl<'t> Walk<'t> {
     fn event(&mut self, event: Event<'t>) {
-        match event.kind() {
-            Some(Kind::TestBegin | Kind::TestPhase) => {
+        match event.body() {
+            Body::TestBegin(_) | Body::TestPhase(_) => {
                 self.end_phase(event.id());
                 self.phases.push(Block::new(event.id(), None, Look::Phase));
             }
-            Some(Kind::TestEnd) => {
-                let failed = matches!(event.body(), Body::TestEnd(body) if is_failure(body.verdict));
-                if failed {
-                    self.points.push(Block::point(event.id(), Look::Failed));
-                    // The phase that is still open is the one that failed.
-                    let phase = self.phases.last_mut().filter(|phase| phase.end.is_none());
-                    phase.into_iter().for_each(|phase| phase.look = Look::Failed);
-                }
-                self.end_phase(event.id());
-                for fault in self.open.drain(..) {
-                    self.done.push((fault.begin, fault.lasts.then_some(event.id())));
+            Body::SpanEnter(_) => {
+                self.open.insert((event.source(), event.field("span")), self.steps.len());
+                self.steps.push(Block::new(event.id(), None, Look::Step));
+            }
+            Body::SpanExit(_) => {
+                if let Some(step) = self.open.remove(&(event.source(), event.field("span"))) {
+                    self.steps[step].end = Some(event.id());
                 }
             }
-            Some(Kind::ProcessEnd) => self.points.push(Block::point(event.id(), Look::Other)),
-            _ => self.fault(event),
+            Body::TestEnd(body) => self.end_test(event.id(), is_failure(body.verdict)),
+            Body::ProcessEnd(_) => self.points.push(Block::point(event.id(), Look::Other)),
+            _ => {}
         }
+    }
+
+    fn end_test(&mut self, at: EventId, has_failed: bool) {
+        let open = Vec::from_iter(std::mem::take(&mut self.open).into_values());
+        open.iter().for_each(|step| self.steps[*step].end = Some(at));
+        if has_failed {
+            self.points.push(Block::point(at, Look::Failed));
+            // Of several steps that have not returned, any could be the one that failed.
+            let culprit = match open[..] {
+                [step] => self.steps.get_mut(step),
+                _ => self.phases.last_mut().filter(|phase| phase.end.is_none()),
+            };
+            culprit.into_iter().for_each(|block| block.look = Look::Failed);
+        }
+        self.end_phase(at);
     }
 
     fn end_phase(&mut self, at: EventId) {
@@ -110,67 +94,4 @@ impl<'t> Walk<'t> {
             last.end.get_or_insert(at);
         }
     }
-
-    fn fault(&mut self, event: Event<'t>) {
-        let Body::Fault(body) = event.body() else { return self.points.push(Block::point(event.id(), Look::Fault)) };
-        let what = body.what.unwrap_or_default();
-        let peers: Vec<Id<'t>> = body.peers.iter().flat_map(|peers| peers.iter()).collect();
-        let ends: &[&str] = match what {
-            "heal" => &["partition", "delay", "drop", "reorder", "pause"],
-            "connect" => &["disconnect"],
-            "restart" => &["crash"],
-            "partition" => &["partition"],
-            _ => &[],
-        };
-        let undid_any = self.undo(ends, &peers, what == "partition", event.id());
-        let lasts = matches!(what, "partition" | "disconnect" | "crash");
-        let may_last = lasts || (matches!(what, "delay" | "drop" | "reorder" | "pause") && body.detail.is_none());
-        if may_last && self.open.len() < OPEN_FAULTS {
-            self.open.push(Open { begin: event.id(), what, peers, lasts });
-        } else if !undid_any {
-            self.points.push(Block::point(event.id(), Look::Fault));
-        }
-    }
-
-    /// Ends the open faults of the kinds in `ends` for `peers`, or for all peers if `peers` is empty or `all` is set.
-    /// Returns whether any fault was affected.
-    fn undo(&mut self, ends: &[&str], peers: &[Id<'t>], all: bool, at: EventId) -> bool {
-        let mut any = false;
-        let done = &mut self.done;
-        self.open.retain_mut(|fault| {
-            if !ends.contains(&fault.what) {
-                return true;
-            }
-            let before = fault.peers.len();
-            let all_peers = all || peers.is_empty() || fault.peers.is_empty();
-            if all_peers {
-                fault.peers.clear();
-            } else {
-                fault.peers.retain(|peer| !peers.contains(peer));
-            }
-            any |= all_peers || fault.peers.len() < before;
-            if fault.peers.is_empty() {
-                done.push((fault.begin, Some(at)));
-            }
-            !fault.peers.is_empty()
-        });
-        any
-    }
-}
-
-/// Distributes the lasting faults over strips, so that overlapping ones are stacked.
-fn strips(done: &mut [(EventId, Option<EventId>)]) -> Vec<Vec<Block>> {
-    done.sort_unstable();
-    let mut strips: Vec<(Vec<Block>, EventId)> = Vec::new();
-    for (begin, end) in done.iter().filter_map(|(begin, end)| Some((*begin, (*end)?))) {
-        let free = strips.iter().position(|(_, last)| *last <= begin);
-        let place = free.unwrap_or(strips.len()).min(STRIPS - 1);
-        if place == strips.len() {
-            strips.push((Vec::new(), begin));
-        }
-        let (blocks, last) = &mut strips[place];
-        blocks.push(Block::new(begin, (end != NEVER).then_some(end), Look::Fault));
-        *last = (*last).max(end);
-    }
-    strips.into_iter().map(|(blocks, _)| blocks).collect()
 }

@@ -7,7 +7,7 @@ use peerscope_trace::value::Term;
 use peerscope_trace::vocabulary::Kind;
 
 use super::material::{Material, NEVER};
-use super::{Whose, levels, push_track, shown};
+use super::{Whose, push_track, shown};
 use crate::data::lane::{Block, Lane, Look, Place, Subject, Track};
 
 /// Appends the peer's role lane, if it recorded any Raft events, a start or a stop.
@@ -25,7 +25,7 @@ pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<L
     let point = |id: &EventId| Some(Block::point(*id, point_look(material.trace.event(*id).kind()?)?));
     let mut points = events.iter().filter_map(point).collect();
     let mut tracks: Vec<Track> = band.finish().into_iter().collect();
-    levels::tracks(material, peer, &mut tracks);
+
     push_track(&mut tracks, Place::Points, material.times, &mut points);
     let (label, about) = ("role".to_owned(), about(material, peer));
     lanes.push(Lane { subject: Subject::Role(peer), label, about, tracks });
@@ -54,7 +54,7 @@ fn starts_and_stops(mut band: Band<'_, '_, '_>) -> Lane {
 
 fn about(material: &Material<'_, '_>, peer: PeerId) -> String {
     let name = shown(&material.trace.peers().name(peer));
-    format!("Role and term of peer {name}; below, its log progress, log events and votes.")
+    format!("Role and term of peer {name}; below, the messages that it sent and the holds of its locks.")
 }
 
 /// The kind of mark for an event on the role lane, or `None` if it gets no mark.

@@ -38,6 +38,7 @@ pub fn shelf(event: Event<'_>) -> Shelf {
 pub(crate) fn is_of_test(event: Event<'_>, kind: Kind) -> bool {
     match kind {
         Kind::TestBegin | Kind::TestEnd | Kind::TestPhase | Kind::Fault => true,
+        Kind::SpanEnter | Kind::SpanExit => event.task().is_none() && event.topic() == Some("tester"),
         Kind::ProcessEnd => event.task().is_none() && event.peer().is_none(),
         _ => false,
     }

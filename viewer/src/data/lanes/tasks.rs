@@ -24,7 +24,7 @@ const FEW: usize = 4;
 
 /// Appends the lanes of the group's tasks, ordered by spawn site.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
-    if whose == Whose::Tests {
+    if !whose.has_tasks() {
         return;
     }
     for site in sites(material, material.jobs(whose.peer())) {

@@ -8,7 +8,7 @@ use crate::data::lane::{Lane, Subject};
 /// Appends the placeholder row, if the group may have tasks or locks.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
     let peer = whose.peer();
-    if whose == Whose::Tests || (material.jobs(peer).is_empty() && material.untasked(peer).is_empty()) {
+    if !whose.has_tasks() || (material.jobs(peer).is_empty() && material.untasked(peer).is_empty()) {
         return;
     }
     lanes.push(Lane {

@@ -10,7 +10,7 @@ use crate::data::lane::{Block, Lane, Look, Place, Subject};
 
 /// Appends the lane of the group's events without a task, if there are any.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
-    if whose == Whose::Tests {
+    if !whose.has_tasks() {
         return;
     }
     let events = material.untasked(whose.peer());

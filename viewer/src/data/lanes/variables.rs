@@ -27,7 +27,7 @@ pub(super) fn things(trace: &Trace) -> Things<VariableId> {
 
 /// Appends the lanes of the group's variables.
 pub(super) fn lanes(material: &Material<'_, '_>, whose: Whose, lanes: &mut Vec<Lane>) {
-    if whose == Whose::Tests {
+    if !whose.has_tasks() {
         return;
     }
     let rows: Vec<&[VariableId]> = material.variables.of(whose.peer()).collect();

@@ -40,7 +40,7 @@ impl Fate {
         !matches!(self, Fate::Arrived | Fate::Unknown)
     }
 
-    /// The fate with that grade (see [`crate::data::fold::Piece::grade`]).
+    /// The fate whose discriminant is `grade`.
     pub fn of_grade(grade: u8) -> Fate {
         Fate::ALL.get(usize::from(grade)).copied().unwrap_or(Fate::Arrived)
     }

@@ -49,7 +49,7 @@ impl Index {
                 Subject::Channel(channel) => index.channels[channel.index()] = place,
                 Subject::Variable(variable) => index.variables[variable.index()] = place,
                 Subject::Client(client) => index.clients[client.index()] = place,
-                Subject::Site { .. } => {}
+                Subject::Site { .. } | Subject::Leaders => {}
                 Subject::Tasks(_) => {
                     // The first track has one block for each task on the lane, which begins at the task's first event.
                     let lives =
@@ -60,6 +60,7 @@ impl Index {
                 }
             }
         }
+        index.locks = spread(&index.locks, &shared.locks);
         index.channels = spread(&index.channels, &shared.channels);
         index.variables = spread(&index.variables, &shared.variables);
         index.clients = spread(&index.clients, &shared.clients);

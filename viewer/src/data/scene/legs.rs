@@ -1,7 +1,7 @@
 //! Compact, columnar storage for the messages from one peer to another.
 //!
 //! Each entry is a "leg": a request, a reply or a one-way message, which the timeline draws as one arrow. A leg takes
-//! 13 bytes, and 4 more if its delivery went wrong.
+//! 13 bytes.
 
 use std::ops::Range;
 
@@ -13,7 +13,7 @@ use crate::time::axis::Times;
 /// The value in [`Legs::tos`] for a leg that never arrived.
 const NEVER: u32 = u32::MAX;
 
-/// How many later legs are checked for having overtaken a leg.
+/// How many neighboring legs are checked for having overtaken a leg, or for a receipt.
 const NEAR: usize = 256;
 
 /// The legs of one route, sorted by their send events.
@@ -24,8 +24,6 @@ pub struct Legs {
     /// The id of an RPC or of a one-way message.
     messages: Vec<u32>,
     flags: Vec<Flags>,
-    /// The indexes of the legs that went wrong, which are usually few.
-    wrong: Vec<u32>,
 }
 
 /// A leg's flags and fate, packed into one byte.
@@ -62,7 +60,6 @@ impl Legs {
             tos: legs.iter().map(|leg| leg.to.map_or(NEVER, |to| to.0)).collect(),
             messages: legs.iter().map(id).collect(),
             flags: legs.iter().map(Flags::of).collect(),
-            wrong: (0..).zip(&legs).filter(|(_, leg)| leg.fate.is_wrong()).map(|(place, _)| place).collect(),
         }
     }
 
@@ -99,20 +96,6 @@ impl Legs {
         range.filter_map(|index| self.get(index))
     }
 
-    /// Counts the legs in `range` that went wrong.
-    pub fn wrong_within(&self, range: Range<usize>) -> usize {
-        let before = |end: usize| self.wrong.partition_point(|place| (*place as usize) < end);
-        before(range.end).saturating_sub(before(range.start))
-    }
-
-    /// Counts the legs in `range` by fate, in the order of [`Fate::ALL`].
-    pub fn fates_within(&self, range: Range<usize>) -> [u64; Fate::ALL.len()] {
-        let mut fates = [0; Fate::ALL.len()];
-        let flags = self.flags.get(range).unwrap_or_default();
-        flags.iter().for_each(|leg_flags| fates[leg_flags.fate() as usize] += 1);
-        fates
-    }
-
     /// Counts the legs that were sent shortly after the one at `index`, but arrived before it.
     pub fn overtook(&self, index: usize) -> usize {
         let Some(arrived) = self.certain_arrival(index) else { return 0 };
@@ -136,15 +119,10 @@ impl Legs {
         index > 0 && index < self.len() && what(index) == what(index - 1) && arrived(index) && arrived(index - 1)
     }
 
-    /// Counts the legs in `range` that a later leg overtook, and those that are duplicates.
-    pub fn disorder_within(&self, range: Range<usize>) -> (u64, u64) {
-        let range = range.start..range.end.min(self.len());
-        let (mut earliest, mut overtaken) = (NEVER, 0);
-        for arrived in range.clone().rev().filter_map(|index| self.certain_arrival(index)) {
-            overtaken += u64::from(earliest < arrived);
-            earliest = earliest.min(arrived);
-        }
-        (overtaken, range.filter(|index| self.is_copy(*index)).count() as u64)
+    /// The index of a leg that `event` received, among the last that were sent before it.
+    pub fn received_by(&self, event: EventId) -> Option<usize> {
+        let sent = self.sent_by(event).end;
+        (sent.saturating_sub(NEAR)..sent).rfind(|index| self.tos[*index] == event.0)
     }
 
     /// The index range of the legs that `event` sent.

@@ -23,7 +23,7 @@ impl Scene {
             return members.into_iter().any(|member| self.is_occupied(trace, member, view, test));
         }
         // A lane without tracks is a placeholder while the trace loads.
-        if matches!(what.subject, Subject::Role(_)) || what.tracks.is_empty() {
+        if matches!(what.subject, Subject::Role(_) | Subject::Leaders) || what.tracks.is_empty() {
             return true;
         }
         let times = self.times(trace);

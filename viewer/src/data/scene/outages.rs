@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use peerscope_detect::facts::{Outage, outages};
-use peerscope_trace::model::{EventId, PeerId, Trace};
+use peerscope_trace::model::{PeerId, Trace};
 
 use crate::data::fold::Fold;
 use crate::time::axis::Times;
@@ -33,11 +33,5 @@ impl Outages {
         let outage = &self.all[index];
         let begin = outage.ending.map_or_else(|| times.at(outage.begin), |ending| times.of_ending(ending));
         (begin, times.end(outage.end).max(begin))
-    }
-
-    /// Whether `event` happened during an outage.
-    pub(super) fn contains(&self, event: EventId) -> bool {
-        let begun = &self.all[..self.all.partition_point(|outage| outage.begin <= event)];
-        begun.last().is_some_and(|outage| outage.end.is_none_or(|end| event < end))
     }
 }

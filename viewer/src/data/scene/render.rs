@@ -7,14 +7,16 @@ use peerscope_detect::facts::Facts;
 use peerscope_trace::model::Trace;
 
 use super::{Fate, Scene};
-use crate::data::lane::{Block, Lane, Look, Place};
+use crate::data::lane::{Block, Lane, Look, Place, Subject};
 
 /// Prints all groups, lanes, tracks and routes, one per line.
 pub(super) fn render(facts: &Facts<'_>, scene: &Scene) -> String {
     let mut text = String::new();
-    for group in &scene.groups {
+    // The tests of the leaders and the summaries print those themselves.
+    let is_printed = |lane: &&Lane| lane.label != "summary";
+    for group in scene.groups.iter().filter(|group| scene.lanes[group.lanes.start].subject != Subject::Leaders) {
         writeln!(text, "== {}", group.label).expect("writing to a String cannot fail");
-        for lane in &scene.lanes[group.lanes.clone()] {
+        for lane in scene.lanes[group.lanes.clone()].iter().filter(is_printed) {
             text.push_str(&render_lane(facts.trace(), lane));
         }
     }
@@ -29,13 +31,10 @@ pub(super) fn render_lane(trace: &Trace, lane: &Lane) -> String {
         let place = match track.place {
             Place::Main => "main".to_owned(),
             Place::Strip(strip) => format!("strip {strip}"),
-            Place::Levels => "levels".to_owned(),
+            Place::Messages { .. } | Place::Locks => continue,
             Place::Points => "points".to_owned(),
         };
-        let block = |at: usize| match track.level(at) {
-            Some(level) => format!("{level}: {}", render_block(trace, lane, track.block(at))),
-            None => render_block(trace, lane, track.block(at)),
-        };
+        let block = |at: usize| render_block(trace, lane, track.block(at));
         let blocks: Vec<String> = (0..track.len()).map(block).collect();
         writeln!(text, "  {place}: {}", blocks.join(" | ")).expect("writing to a String cannot fail");
     }
@@ -45,7 +44,7 @@ pub(super) fn render_lane(trace: &Trace, lane: &Lane) -> String {
 /// Prints a block's kind, its term, its depth unless that is 1, and its first and last event (`..` if it is open).
 fn render_block(trace: &Trace, lane: &Lane, block: Block) -> String {
     let mut text = format!("{:?}", block.look);
-    let has_term = block.look != Look::Down && !block.look.is_level();
+    let has_term = block.look != Look::Down;
     if let Some(term) = lane.term(trace, block).filter(|_| has_term) {
         write!(text, " t{}", term.0).expect("writing to a String cannot fail");
     }

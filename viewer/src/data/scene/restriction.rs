@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use peerscope_trace::model::{Dense, EventId, PeerId, Trace};
 
-use super::{Leg, Route, Scene, new_version, routes};
+use super::{Leg, Scene, new_version};
 use crate::data::fold::Piece;
 use crate::data::lane::{Look, Place, Subject, Track};
 
@@ -38,8 +38,6 @@ impl Matches {
 
 pub(super) struct Restriction {
     matches: Arc<Matches>,
-    /// The messages with a matching end, and the same without routine heartbeats.
-    routes: (Vec<Route>, Vec<Option<Route>>),
     lanes: Option<BTreeSet<usize>>,
 }
 
@@ -56,12 +54,9 @@ impl Scene {
             return false;
         }
         self.restriction = matches.map(|matches| {
-            let restrict = |route: &Route| self.restricted(trace, route, matches);
-            let unusual = self.filtered_routes.iter().map(|route| route.as_ref().map(restrict));
             let lanes = matches.events.iter().flat_map(|event| self.lanes_of(trace, *event));
             Restriction {
                 matches: Arc::clone(matches),
-                routes: (self.routes.iter().map(restrict).collect(), unusual.collect()),
                 lanes: (matches.events.len() <= MAX_PLACED).then(|| lanes.collect()),
             }
         });
@@ -69,21 +64,13 @@ impl Scene {
         true
     }
 
-    fn restricted(&self, trace: &Trace, route: &Route, matches: &Matches) -> Route {
-        let ends = |leg: &Leg| [leg.from].into_iter().chain(leg.to);
-        let legs = Vec::from_iter(route.legs.iter().filter(|leg| ends(leg).any(|end| matches.has(end))));
-        let marks = legs.iter().flat_map(ends).filter_map(|end| self.marks.of(end));
-        let witnesses = BTreeSet::from_iter(marks.map(|mark| (mark.event, mark.severity)));
-        let mut route = routes::route((route.from, route.to), legs, self.times(trace));
-        routes::mark(trace, [&mut route], &Vec::from_iter(witnesses));
-        route
+    pub(crate) fn is_restricted(&self) -> bool {
+        self.restriction.is_some()
     }
 
-    pub(super) fn matching_routes(&self) -> (&[Route], &[Option<Route>]) {
-        match &self.restriction {
-            Some(Restriction { routes, .. }) => (&routes.0, &routes.1),
-            None => (&self.routes, &self.filtered_routes),
-        }
+    /// Whether the filter keeps an end of `leg`.
+    pub fn keeps_leg(&self, leg: Leg) -> bool {
+        self.keeps(leg.from) || leg.to.is_some_and(|to| self.keeps(to))
     }
 
     pub(crate) fn keeps(&self, event: EventId) -> bool {
@@ -103,7 +90,8 @@ impl Scene {
     }
 
     pub(crate) fn keeps_piece(&self, lane: usize, track: &Track, piece: Piece) -> bool {
-        if self.restriction.is_none() || self.is_context(lane) && track.place != Place::Points {
+        let is_context = self.is_context(lane) && matches!(track.place, Place::Main | Place::Strip(_));
+        if self.restriction.is_none() || is_context {
             return true;
         }
         let (first, count) = (piece.first as usize, piece.count as usize);
@@ -114,6 +102,6 @@ impl Scene {
     }
 
     fn is_context(&self, lane: usize) -> bool {
-        matches!(self.lanes[lane].subject, Subject::Role(_) | Subject::Test(_))
+        matches!(self.lanes[lane].subject, Subject::Role(_) | Subject::Test(_) | Subject::Leaders)
     }
 }

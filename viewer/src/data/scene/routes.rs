@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use peerscope_detect::facts::{Facts, Rpc};
-use peerscope_detect::finding::Severity;
+
 use peerscope_trace::model::{Event, EventId, MessageId, PeerId, Trace};
 use peerscope_trace::vocabulary::{Body, Kind};
 
 use super::{Fate, Leg, Legs, Message, Route, fate};
 use crate::data::fold::Fold;
-use crate::data::words::names::rpc_of;
+
 use crate::time::axis::Times;
 
 type Ends = (Option<PeerId>, Option<PeerId>);
@@ -27,16 +27,11 @@ pub(super) fn routes(facts: &Facts<'_>, times: Times<'_>) -> Vec<Route> {
 }
 
 /// Sorts and indexes the legs between two peers.
-pub(super) fn route((from, to): Ends, legs: Vec<Leg>, times: Times<'_>) -> Route {
+fn route((from, to): Ends, legs: Vec<Leg>, times: Times<'_>) -> Route {
     let legs = Legs::new(legs);
     let fold = Fold::new(legs.len(), |at| legs.times(times, at));
-    let fold = fold.graded(legs.iter().map(|leg| leg.fate as u8).collect());
-    Route { from, to, legs, fold }
-}
 
-/// The RPC or message that `event` is a step of.
-pub(super) fn message_of(event: Event<'_>) -> Option<Message> {
-    rpc_of(event).map(Message::Rpc).or_else(|| Some(Message::OneWay(trip(event.trace(), event)?.message)))
+    Route { from, to, legs, fold }
 }
 
 /// Unsorted legs, grouped by sender and recipient.
@@ -109,7 +104,11 @@ fn one_way(trace: &Trace, legs: &mut Collected) {
             let from = send.map_or(trip.event, |send| send.event);
             let sent = send.map_or((None, None), |send| send.ends);
             match trip.kind {
-                Kind::MsgRecv => push((sent.0.or(trip.ends.0), trip.ends.1), from, Some(trip.event), Fate::Arrived),
+                Kind::MsgRecv => {
+                    let is_guess = trace.pairs().received_at(trip.event).is_some_and(|pair| !pair.is_exact);
+                    let fate = if is_guess { Fate::Unknown } else { Fate::Arrived };
+                    push((sent.0.or(trip.ends.0), trip.ends.1), from, Some(trip.event), fate);
+                }
                 _ => push((sent.0.or(trip.ends.0), sent.1.or(trip.ends.1)), from, None, Fate::Dropped),
             }
         }
@@ -135,7 +134,7 @@ fn over_channels(facts: &Facts<'_>, legs: &mut Collected) {
 fn by_content(facts: &Facts<'_>, legs: &mut Collected) {
     let trace = facts.trace();
     let first_id = (trace.tables().messages.len() + facts.transfers().all().len()) as u32;
-    for pair in facts.guesses().pairs() {
+    for pair in trace.pairs().without_ids() {
         let send = trace.event(pair.send);
         // The duplicates of a message share its send, and so its number.
         let message = Message::OneWay(MessageId(first_id.saturating_add(pair.send.0)));
@@ -163,38 +162,4 @@ fn trip(trace: &Trace, event: Event<'_>) -> Option<Trip> {
         _ => (from, to),
     };
     Some(Trip { message, event: event.id(), kind, ends })
-}
-
-/// Sets the severity of each leg that a witness sent or received. `witnesses` must be sorted by event.
-pub(super) fn mark<'r>(
-    trace: &Trace,
-    routes: impl IntoIterator<Item = &'r mut Route>,
-    witnesses: &[(EventId, Severity)],
-) {
-    let of_message = |event: EventId| {
-        let kind = trace.event(event).kind();
-        kind.is_some_and(|kind| {
-            matches!(kind.topic(), "rpc" | "msg") || matches!(kind, Kind::ChanSent | Kind::ChanReceived)
-        })
-    };
-    let witnesses: Vec<_> = witnesses.iter().copied().filter(|(event, _)| of_message(*event)).collect();
-    for Route { from, to, legs, fold } in routes {
-        // An event that records its peer can match only the routes to or from that peer.
-        let at_an_end = |event: EventId| {
-            let peer = trace.event(event).peer();
-            peer.is_none() || peer == *from || peer == *to
-        };
-        let own: Vec<_> = witnesses.iter().copied().filter(|(event, _)| at_an_end(*event)).collect();
-        if own.is_empty() {
-            continue;
-        }
-        let severity = |event: EventId| {
-            let at = own.binary_search_by_key(&event, |(witness, _)| *witness).ok()?;
-            Some(own[at].1)
-        };
-        for (at, leg) in legs.iter().enumerate() {
-            let worst = severity(leg.from).into_iter().chain(leg.to.and_then(severity)).min();
-            worst.into_iter().for_each(|worst| fold.mark(at, worst));
-        }
-    }
 }

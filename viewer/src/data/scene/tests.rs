@@ -3,11 +3,11 @@
 mod activity;
 mod hostile;
 mod lanes;
-mod levels;
 mod messages;
 mod missing;
 mod outline;
 mod roles;
+mod summaries;
 mod things;
 mod ties;
 
@@ -261,8 +261,7 @@ fn phases_and_faults_of_a_test() {
         "== tests
         test re-election
         main: Phase 0-1 | Phase 1-7 | Phase 7-9
-        strip 0: Fault 2-6
-        strip 1: Fault 3-9
+        strip 0: Fault 2-3 | Fault 3-5 | Fault 5-6
         points: Fault 4 | Fault 8 | Other 10",
     );
 }
@@ -422,12 +421,12 @@ fn hostile_names_are_escaped_and_clipped_in_labels() {
     let facts = Facts::new(&trace, &[]);
     let scene = Scene::new(&facts);
     assert_eq!(scene.groups[0].label, "peer \\u{1b}[31m");
-    assert_eq!(scene.lanes[0].label, "a\\nb\\u{202e} (1)");
-    assert!(scene.lanes[1].label.chars().count() <= 64);
+    assert_eq!(scene.lanes[1].label, "a\\nb\\u{202e} (1)");
+    assert!(scene.lanes[2].label.chars().count() <= 64);
 }
 
 #[test]
-fn witnesses_mark_their_lanes_and_blocks() {
+fn witnesses_mark_their_lanes() {
     let trace = trace_from_jsonl(
         r#"
         {"ts":1,"peer":0,"task":"a","kind":"lock.acquire","lock":"mu"}
@@ -440,19 +439,10 @@ fn witnesses_mark_their_lanes_and_blocks() {
     let report = check_facts(&facts, &Options::default());
     assert_eq!(report.findings.iter().map(|finding| finding.detector).collect::<Vec<_>>(), ["self-deadlock"]);
     scene.mark(&trace, &report);
-    let (task, lock) = (lane(&scene, "a").0, lane(&scene, "mu").0);
+    let task = lane(&scene, "a").0;
     let marks: Vec<_> =
         scene.marks.all().iter().map(|mark| (mark.event.0, mark.lane as usize, mark.severity)).collect();
     assert_eq!(marks, [(0, task, Severity::Error), (1, task, Severity::Error)]);
-    let worst = |lane: usize| {
-        let worst =
-            |track: &crate::data::lane::Track| (0..track.len()).filter_map(|at| track.fold().severity(at)).min();
-        scene.lanes[lane].tracks.iter().map(worst).collect::<Vec<_>>()
-    };
-    let error = Some(Severity::Error);
-    assert_eq!(worst(task), [error, error, error], "life, wait and hold");
-    assert_eq!(worst(lock), [error, error], "hold and queue");
-    assert_eq!(worst(lane(&scene, "b").0), [None, None]);
     // An earlier `info` finding that cites the same events does not lower the severity.
     let mut hint = report.findings[0].clone();
     hint.severity = Severity::Info;

@@ -4,13 +4,14 @@
 //! The longest label of a mark is the analyzer's phrase for its event. Only the abbreviations, and the words for a span of
 //! time such as a wait, are the viewer's own.
 
-use peerscope_detect::facts::{Facts, Holder, Wait, WaitOn};
+use peerscope_detect::facts::{Facts, Hold, Holder, Wait, WaitOn};
 use peerscope_trace::model::{Event, LockId, TaskId};
 use peerscope_trace::value::{Id, Term};
 use peerscope_trace::vocabulary::Body;
 
 use super::names::{self, lock_of, name, safe};
-use super::{duration, levels, things};
+use super::tooltips::waiting_during;
+use super::{duration, things};
 use super::{event_text, fault};
 use crate::data::lane::{Block, Lane, Look, Subject};
 
@@ -20,11 +21,12 @@ const MAX_LABEL: usize = 120;
 /// The label for a role that the trace does not record.
 pub(super) const UNKNOWN_ROLE: &str = "role unknown";
 
-/// Returns the labels of a block, longest first, such as "leader · term 2", "leader 2", "leader" and "L". The first
+/// Returns the labels of a block, longest first, such as "leader · term 2", "leader t2" and "L2". The first
 /// that fits is drawn, so the most important word is dropped last.
 pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let event = facts.trace().event(block.begin);
     let labels = match block.look {
+        _ if let Some(stored) = lane.stored_labels(block) => stored.to_vec(),
         Look::Follower | Look::Candidate | Look::Leader | Look::PreCandidate | Look::Learner | Look::OtherRole => {
             role(event, block.look, lane.term(facts.trace(), block))
         }
@@ -48,14 +50,16 @@ pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String>
         Look::Value => vec![things::value(event)],
         Look::Operation | Look::OperationUnclear => things::operation(facts, block),
         Look::Phase => vec![phase(facts, event)],
+        Look::Step => vec![phase(facts, event), event.field::<&str>("name").unwrap_or_default().to_owned()],
         Look::Failed => failed(facts, event, block),
-        Look::Fault => match event.body() {
+        Look::Fault | Look::Unreliable => match event.body() {
             Body::Fault(body) => {
                 vec![fault(body.what, body.peers, body.detail), body.what.map_or_else(|| "fault".into(), name)]
             }
             _ => vec![event_text(facts, block.begin)],
         },
-        Look::LogLength | Look::Committed | Look::Applied => vec![levels::reached(facts, block)],
+        // The first two have stored labels, and the others none.
+        Look::NoLeader | Look::TwoLeaders | Look::Sent | Look::Lost => Vec::new(),
         Look::Missing if matches!(lane.subject, Subject::Channel(_)) => {
             vec!["queue length unknown".into(), "unknown".into(), "?".into()]
         }
@@ -81,10 +85,11 @@ pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String>
     labels
 }
 
-/// The name of a test phase.
+/// The name of a test phase, or the call of a tester's step.
 fn phase(facts: &Facts<'_>, event: Event<'_>) -> String {
     match event.body() {
         Body::TestPhase(body) => body.name.unwrap_or("phase").to_owned(),
+        Body::SpanEnter(body) => event.field("call").or(body.name).unwrap_or("step").to_owned(),
         Body::TestBegin(body) => body.name.unwrap_or("test").to_owned(),
         _ => event_text(facts, event.id()),
     }
@@ -114,22 +119,19 @@ fn role(event: Event<'_>, look: Look, term: Option<Term>) -> Vec<String> {
     let word = role_word(event, look);
     let is_unknown = word == UNKNOWN_ROLE;
     match term {
-        Some(term) if is_unknown => vec![format!("{word} · term {term}"), word, "unknown".into(), "?".into()],
-        Some(term) => vec![format!("{word} · term {term}"), format!("{word} {term}"), word, initial(look)],
-        None => vec![word, initial(look)],
+        Some(term) if is_unknown => vec![format!("{word} · term {term}"), word],
+        // Most blocks are those of followers, and a label on each would hide the elections.
+        Some(term) if look == Look::Follower => vec![format!("{word} · term {term}")],
+        Some(term) => {
+            let initial = match look {
+                Look::Leader => "L",
+                Look::Candidate => "C",
+                _ => "t",
+            };
+            vec![format!("{word} · term {term}"), format!("{word} t{term}"), format!("{initial}{term}")]
+        }
+        None => vec![word],
     }
-}
-
-/// The role's one-letter abbreviation. Empty for roles that have no well-known one.
-fn initial(look: Look) -> String {
-    let letter = match look {
-        Look::Follower => "F",
-        Look::Candidate => "C",
-        Look::Leader => "L",
-        Look::PreCandidate => "P",
-        _ => return String::new(),
-    };
-    letter.into()
 }
 
 /// The role's name.
@@ -208,59 +210,82 @@ pub(crate) fn waits_for_any(facts: &Facts<'_>, wait: &Wait) -> String {
     cases.truncate(MOST_CASES);
     let mut words = waits_for(facts, wait.on);
     for case in cases {
-        let what = waits_for(facts, case.on);
-        words.push_str(&format!(", or {}", what.strip_prefix("waits ").unwrap_or(&what)));
+        words.push_str(&format!(", or {}", awaited(facts, case.on)));
     }
     if many { format!("{words}, or more") } else { words }
 }
 
 /// Describes the target of a wait: "waits for Mutex<State> (1)", "sleeps 10 ms".
 pub(super) fn waits_for(facts: &Facts<'_>, on: WaitOn) -> String {
+    let awaited = awaited(facts, on);
+    if matches!(on, WaitOn::Sleep { .. }) { awaited } else { format!("waits {awaited}") }
+}
+
+/// The same without the word "waits".
+fn awaited(facts: &Facts<'_>, on: WaitOn) -> String {
     let (trace, tables) = (facts.trace(), facts.trace().tables());
     match on {
-        WaitOn::Lock(lock) => format!("waits for {}", names::lock(facts, lock)),
-        WaitOn::Join(child) => format!("waits to join {}", names::task_with_peer(facts, child)),
+        WaitOn::Lock(lock) => format!("for {}", names::lock(facts, lock)),
+        WaitOn::Join(child) => format!("to join {}", names::task_with_peer(facts, child)),
         WaitOn::Rpc(rpc) => {
             let callee = facts.rpcs().get(rpc).callee;
             let of = callee.map_or_else(String::new, |callee| format!(" of {}", names::peer(trace, callee)));
-            format!("waits for the reply{of} to {}", names::method(facts, rpc))
+            format!("for the reply{of} to {}", names::method(facts, rpc))
         }
         WaitOn::Sleep { for_ns: Some(ns) } => format!("sleeps {}", duration(i64::try_from(ns).unwrap_or(i64::MAX))),
         WaitOn::Sleep { for_ns: None } => "sleeps".into(),
         WaitOn::Condition(id) => {
             // The Rust simulator names a wait after the function that blocks, such as `scope()`.
             match names::object("condition", facts.trace(), id) {
-                function if function.ends_with("()") => format!("waits in {function}"),
-                condition => format!("waits for a notification on {condition}"),
+                function if function.ends_with("()") => format!("in {function}"),
+                condition => format!("for a notification on {condition}"),
             }
         }
         WaitOn::Channel { channel, sends: true } => {
-            format!("waits to send on {}", names::object("channel", facts.trace(), channel))
+            format!("to send on {}", names::object("channel", facts.trace(), channel))
         }
         WaitOn::Channel { channel, .. } => {
-            format!("waits to receive from {}", names::object("channel", facts.trace(), channel))
+            format!("to receive from {}", names::object("channel", facts.trace(), channel))
         }
-        WaitOn::Group(id) => format!("waits for {}", names::object("group", facts.trace(), id)),
-        WaitOn::Semaphore(id) => format!("waits for permits of {}", names::object("semaphore", facts.trace(), id)),
-        WaitOn::Timer(id) => format!("waits for {}", names::thing("timer", &tables.timers, id)),
-        WaitOn::Poll => "waits to be polled".into(),
+        WaitOn::Group(id) => format!("for {}", names::object("group", facts.trace(), id)),
+        WaitOn::Semaphore(id) => format!("for permits of {}", names::object("semaphore", facts.trace(), id)),
+        WaitOn::Timer(id) => format!("for {}", names::thing("timer", &tables.timers, id)),
+        WaitOn::Poll => "to be polled".into(),
     }
 }
 
 fn hold(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let Some(lock) = lock_of_block(facts, lane, block) else { return vec!["held".into()] };
-    if !matches!(lane.subject, Subject::Lock(_)) {
+    if !matches!(lane.subject, Subject::Lock(_) | Subject::Role(_)) {
         return vec![names::lock(facts, lock), names::object("lock", facts.trace(), lock)];
     }
-    let holder = facts.holds().holders_at(lock, block.begin).next().and_then(|hold| hold.task);
-    match holder {
-        _ if block.depth > 1 => {
-            let who = if block.look == Look::HeldShared { "readers" } else { "holders" };
-            vec![format!("{}{} {who}", block.depth, over(block.depth)), block.depth.to_string()]
-        }
-        Some(holder) => holder_labels(facts, lock, holder),
-        None => vec!["held".into()],
+    if block.depth > 1 {
+        let who = if block.look == Look::HeldShared { "readers" } else { "holders" };
+        return vec![format!("{}{} {who}", block.depth, over(block.depth)), block.depth.to_string()];
     }
+    let hold = facts.holds().began_at(block.begin).or_else(|| facts.holds().holders_at(lock, block.begin).next());
+    let Some((hold, holder)) = hold.and_then(|hold| Some((hold, hold.task?))) else { return vec!["held".into()] };
+    let mut labels = holder_labels(facts, lock, holder);
+    // The strip below a role has all the peer's locks.
+    if matches!(lane.subject, Subject::Role(_)) {
+        labels.insert(0, format!("{} holds {}", labels[0], names::lock(facts, lock)));
+    }
+    if block.look == Look::HeldContended {
+        labels.splice(0..0, with_waiters(facts, &hold, &labels[0], &names::task(facts.trace(), holder)));
+    }
+    labels
+}
+
+/// Adds the tasks that wait during `hold` to its `long` and its `short` label.
+fn with_waiters(facts: &Facts<'_>, hold: &Hold, long: &str, short: &str) -> Vec<String> {
+    let (waiting, is_complete) = waiting_during(facts, hold);
+    let Some(first) = waiting.first().map(|task| names::task(facts.trace(), *task)) else { return Vec::new() };
+    let (named, counted) = match waiting.len() {
+        _ if !is_complete => (format!("{first} and others wait"), "others wait".to_owned()),
+        1 => (format!("{first} waits"), "1 waits".to_owned()),
+        count => (format!("{first} and {} more wait", count - 1), format!("{count} wait")),
+    };
+    vec![format!("{long} · {named}"), format!("{short} · {named}"), format!("{short} · {counted}")]
 }
 
 fn holder_labels(facts: &Facts<'_>, lock: LockId, holder: TaskId) -> Vec<String> {
@@ -276,13 +301,11 @@ fn holder_labels(facts: &Facts<'_>, lock: LockId, holder: TaskId) -> Vec<String>
 /// Returns the lock of a hold, wait or queue block. A hold may be split into several blocks where other tasks start or
 /// stop waiting. Such a block begins with another task's event on the same lock.
 pub(super) fn lock_of_block(facts: &Facts<'_>, lane: &Lane, block: Block) -> Option<LockId> {
+    let own =
+        facts.holds().began_at(block.begin).map(|hold| hold.lock).or_else(|| lock_of(facts.trace().event(block.begin)));
     match lane.subject {
-        Subject::Lock(lock) => Some(lock),
-        _ => facts
-            .holds()
-            .began_at(block.begin)
-            .map(|hold| hold.lock)
-            .or_else(|| lock_of(facts.trace().event(block.begin))),
+        Subject::Lock(first) => own.or(Some(first)),
+        _ => own,
     }
 }
 

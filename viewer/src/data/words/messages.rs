@@ -4,8 +4,8 @@
 use peerscope_detect::facts::{Facts, Rpc, Transfer};
 use peerscope_trace::model::{EventId, MessageId, PeerId, RpcId, Trace};
 
-use super::duration;
 use super::names::{self, author, count, name};
+use super::{duration, rough_duration};
 use crate::data::scene::{Fate, Leg, Message, fate};
 use crate::time::axis::Times;
 
@@ -17,7 +17,8 @@ pub fn leg_tooltip(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String>
     if let Some(transfer) = transfer_of(facts, leg) {
         return transfer_tooltip(facts.trace(), times, transfer);
     }
-    if leg.to.and_then(|to| facts.guesses().received_at(to)).is_some() {
+    let pair = leg.to.and_then(|to| facts.trace().pairs().received_at(to));
+    if pair.is_some() && matches!(leg.message, Message::OneWay(_)) {
         return pair_tooltip(facts.trace(), times, leg);
     }
     let id = match leg.message {
@@ -37,8 +38,34 @@ pub fn leg_tooltip(facts: &Facts<'_>, times: Times<'_>, leg: Leg) -> Vec<String>
     lines
 }
 
-/// Returns the name to write beside an arrow: its method, or the line that has sent it to a channel.
-pub(crate) fn leg_name(facts: &Facts<'_>, leg: Leg) -> Option<String> {
+/// Returns the text to write beside an arrow: what went wrong, the answer to a request for a vote, or else the name of a
+/// request.
+pub(crate) fn leg_caption(facts: &Facts<'_>, leg: Leg) -> Option<String> {
+    let what = match leg.message {
+        _ if leg.is_reply => "reply",
+        Message::Rpc(_) => "request",
+        Message::OneWay(_) => "message",
+    };
+    let fate = match leg.fate {
+        Fate::Arrived | Fate::Unknown => None,
+        Fate::Dropped => Some(format!("{what} lost")),
+        Fate::Unanswered if leg.to.is_some() => Some("no reply".to_owned()),
+        Fate::Unanswered | Fate::NotTaken => Some(format!("{what} not received")),
+        Fate::StaleTerm => Some("stale reply".to_owned()),
+        Fate::Late => Some("reply too late".to_owned()),
+    };
+    let vote =
+        facts.trace().event(leg.from).field("granted").map(|granted| if granted { "granted" } else { "refused" });
+    match (vote, fate) {
+        (Some(vote), Some(fate)) => Some(format!("{vote}; {fate}")),
+        (Some(vote), None) => Some(vote.to_owned()),
+        (None, None) if !leg.is_reply => leg_name(facts, leg),
+        (None, fate) => fate,
+    }
+}
+
+/// The method of a message, or the line that has sent it to a channel.
+fn leg_name(facts: &Facts<'_>, leg: Leg) -> Option<String> {
     if let Some(transfer) = transfer_of(facts, leg) {
         return Some(names::transfer(facts.trace(), transfer));
     }
@@ -69,24 +96,24 @@ fn transfer_tooltip(trace: &Trace, times: Times<'_>, transfer: Transfer) -> Vec<
     ]
 }
 
-/// Describes the off-screen end of a message, the event `there`: "→ handler (12) of peer 2, 12 ms later".
+/// Describes the off-screen end of a message, the event `there`: "→ peer 2, 12 ms later".
 pub fn leg_exit(facts: &Facts<'_>, times: Times<'_>, leg: Leg, there: EventId) -> String {
     let trace = facts.trace();
     let (sign, here) = if leg.to == Some(there) { ("→", leg.from) } else { ("←", leg.to.unwrap_or(leg.from)) };
     let far = times.at(there).saturating_sub(times.at(here));
     let when = if far < 0 { "earlier" } else { "later" };
-    format!("{sign} {}, {} {when}", author(trace, there), duration(far.saturating_abs()))
+    let who = trace.event(there).peer().map_or_else(|| author(trace, there), |peer| names::peer(trace, peer));
+    format!("{sign} {who}, {} {when}", rough_duration(far.saturating_abs()))
 }
 
 /// Describes the end of a message, `there`, that is on a hidden lane: "→ peer 2". If the message `stays` within one
-/// peer, the task is named too. `more` counts further messages at the same position.
-pub fn leg_cut(trace: &Trace, there: EventId, is_sender: bool, stays: bool, more: u32) -> String {
+/// peer, the task is named too.
+pub fn leg_cut(trace: &Trace, there: EventId, is_sender: bool, stays: bool) -> String {
     let who = match trace.event(there).peer() {
         Some(peer) if !stays => names::peer(trace, peer),
         _ => author(trace, there),
     };
-    let more = if more > 0 { format!(" +{more}") } else { String::new() };
-    format!("{} {who}{more}", if is_sender { "←" } else { "→" })
+    format!("{} {who}", if is_sender { "←" } else { "→" })
 }
 
 /// The tooltip of a message that has no id, and is paired by its content.
@@ -188,20 +215,7 @@ pub fn rpc_fate(facts: &Facts<'_>, id: RpcId) -> String {
     }
 }
 
-/// Summarizes an RPC: its title, outcome, durations and id.
-pub fn rpc_lines(facts: &Facts<'_>, times: Times<'_>, id: RpcId) -> Vec<String> {
-    let (trace, rpc) = (facts.trace(), facts.rpcs().get(id));
-    let mut lines =
-        vec![format!("{} · {} → {}", names::method(facts, id), who(trace, rpc.caller), who(trace, rpc.callee))];
-    lines.push(rpc_fate(facts, id));
-    if let (Some(send), Some(return_)) = (rpc.send, rpc.return_) {
-        lines.push(format!("took {} for its caller", duration(times.at(return_).saturating_sub(times.at(send)))));
-    }
-    lines.extend(handling_lines(facts, times, id));
-    lines
-}
-
-/// The last lines of that summary: how the RPC was handled, and its id.
+/// Describes how the RPC was handled, and its id.
 pub(super) fn handling_lines(facts: &Facts<'_>, times: Times<'_>, id: RpcId) -> Vec<String> {
     let (trace, rpc) = (facts.trace(), facts.rpcs().get(id));
     let mut lines = Vec::new();

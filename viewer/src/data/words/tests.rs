@@ -67,10 +67,7 @@ const PEER: Subject = Subject::Role(PeerId(0));
 #[test]
 fn role_has_labels_of_several_lengths() {
     let trace = trace_from_jsonl(STALE);
-    assert_eq!(
-        labels(&trace, PEER, block(0, Some(5), Look::Candidate)),
-        "candidate · term 1\ncandidate 1\ncandidate\nC"
-    );
+    assert_eq!(labels(&trace, PEER, block(0, Some(5), Look::Candidate)), "candidate · term 1\ncandidate t1\nC1");
     assert_eq!(
         tooltip(&trace, PEER, block(0, Some(5), Look::Candidate)),
         "peer 0 is candidate in term 1\nlasted 5 µs\nbegan: becomes candidate in term 1\n\
@@ -108,11 +105,12 @@ fn wait_names_its_target_holder_and_chain() {
 fn hold_is_labeled_by_holder_on_lock_lanes_and_by_lock_on_task_lanes() {
     let trace = trace_from_jsonl(STUCK);
     let held = block(4, Some(6), Look::HeldContended);
-    assert_eq!(labels(&trace, Subject::Lock(LockId(1)), held), "ticker (1)\nticker");
+    let holder = "ticker (1) · task 3 waits\nticker (1) · 1 waits\nticker (1)\nticker";
+    assert_eq!(labels(&trace, Subject::Lock(LockId(1)), held), holder);
     assert_eq!(labels(&trace, Subject::Tasks(TaskId(0)), held), "log");
     // The part of a hold after another task began to wait has the same description.
     let part = block(5, Some(6), Look::HeldContended);
-    assert_eq!(labels(&trace, Subject::Lock(LockId(1)), part), "ticker (1)\nticker");
+    assert_eq!(labels(&trace, Subject::Lock(LockId(1)), part), holder);
     let whole = "log held by ticker (1) of peer 0\nlasted 5 µs\ncontended by task 3 of peer 0\n\
                  acquired at raft.rs:41\nreleased at raft.rs:44";
     assert_eq!(tooltip(&trace, Subject::Lock(LockId(1)), held), whole);
@@ -157,8 +155,8 @@ fn stale_reply_is_described_as_stale_everywhere() {
         "RequestVote · peer 1 → peer 0 (reply)\nsent by task 2 of peer 1\narrived after 4 µs, received by task 1 of peer 0\n\
          arrived after its caller had moved on to term 2: a stale reply\noutcome at the caller: ok\nrpc 7"
     );
-    assert_eq!(leg_exit(&facts, times(&trace), leg, EventId(6)), "→ task 1 of peer 0, 4 µs later");
-    assert_eq!(leg_exit(&facts, times(&trace), leg, EventId(4)), "← task 2 of peer 1, 4 µs earlier");
+    assert_eq!(leg_exit(&facts, times(&trace), leg, EventId(6)), "→ peer 0, 4 µs later");
+    assert_eq!(leg_exit(&facts, times(&trace), leg, EventId(4)), "← peer 1, 4 µs earlier");
     assert_eq!(
         rpc_fate(&facts, RpcId(0)),
         "sent in term 1, but the caller was in term 2 when the reply arrived: stale, and was acted on"
@@ -360,27 +358,14 @@ fn fields_are_named_typed_and_explained() {
 }
 
 #[test]
-fn related_events_are_found_from_either_end() {
+fn an_event_is_related_to_its_neighbors_and_the_locks_that_it_holds() {
     let trace = trace_from_jsonl(STUCK);
     let facts = Facts::new(&trace, &[]);
     let related = |event| {
         let related = related(&facts, EventId(event));
         related.iter().map(|(what, event)| format!("{what} #{}", event.0)).collect::<Vec<_>>()
     };
-    // The release that lets a waiter in.
-    assert_eq!(
-        related(6),
-        ["its acquire #4", "the next holder #7", "Mutex<State>, held here #3", "next, same task #10",]
-    );
-    // The grant after a wait.
-    assert_eq!(related(7), ["its wait #5", "the previous holder #4", "the previous release #6", "its release #8"]);
-    // The wait that never ends.
-    assert_eq!(related(9), ["the hold that it waits for #3"]);
-    assert_eq!(related(10)[0], "its RPC: handler #11");
-    let trace = trace_from_jsonl(STALE);
-    let facts = Facts::new(&trace, &[]);
-    let of_role: Vec<_> = super::related(&facts, EventId(5)).into_iter().collect();
-    assert_eq!(of_role, [("the role that this ends".to_owned(), EventId(0))]);
+    assert_eq!(related(6), ["Mutex<State>, held here #3", "previous, same task #4", "next, same task #10"]);
 }
 
 #[test]
@@ -407,9 +392,7 @@ fn text_from_the_trace_is_escaped_and_clipped() {
         [PEER, Subject::Tasks(TaskId(0)), Subject::Lock(LockId(0)), Subject::Test(None), Subject::Untasked(None)];
     for event in (0..trace.len() as u32).map(EventId) {
         let mut all_text = vec![event_text(&facts, event)];
-        all_text.extend(event_tooltips(&facts, times(&trace), event).into_iter().flatten());
         all_text.extend(related(&facts, event).into_iter().map(|(what, _)| what));
-        all_text.extend(rpc_of_event(&facts, event).into_iter().flat_map(|rpc| rpc_lines(&facts, times(&trace), rpc)));
         for (look, subject) in looks.iter().chain(&more).flat_map(|look| subjects.map(|subject| (*look, subject))) {
             for end in [None, Some(event)] {
                 let block = Block { begin: event, end, look, depth: 255 };
@@ -450,9 +433,6 @@ fn a_wait_names_every_holder_with_the_longest_first() {
     assert!(labels.contains("\nwaits for mu, held by slow and 1 more task\n"), "{labels}");
     let tooltip = tooltip(&trace, own, wait);
     assert!(tooltip.contains("held by slow for 50 ms, from a.rs:7\nheld by quick for 6 µs\n"), "{tooltip}");
-    let facts = Facts::new(&trace, &[]);
-    assert_eq!(related(&facts, EventId(1))[0], ("the hold that it waits for".to_owned(), EventId(3)));
-    assert_eq!(related(&facts, EventId(5))[1], ("the previous holder".to_owned(), EventId(3)));
 }
 
 #[test]
@@ -467,9 +447,9 @@ fn a_value_in_a_channel_between_peers_is_one_named_arrow() {
     let facts = Facts::new(&trace, &[]);
     let scene = crate::data::scene::Scene::new(&facts);
     assert!(scene.ties.is_empty());
-    let legs = Vec::from_iter(scene.shown_routes(true).flat_map(|(_, route)| route.legs.iter()));
+    let legs = Vec::from_iter(scene.routes.iter().flat_map(|route| route.legs.iter()));
     let [leg] = legs[..] else { panic!("{legs:?}") };
-    assert_eq!(leg_name(&facts, leg).as_deref(), Some("orders"));
+    assert_eq!(leg_caption(&facts, leg).as_deref(), Some("orders"));
     assert_eq!(
         leg_tooltip(&facts, times(&trace), leg),
         ["orders · peer 0 → peer 1 (channel)", "sent by task 1 of peer 0", "received after 2 µs by task 2 of peer 1"]

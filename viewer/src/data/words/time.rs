@@ -12,6 +12,12 @@ pub fn duration(ns: i64) -> String {
     format!("{sign}{}", peerscope_report::report::duration::format(ns.unsigned_abs()))
 }
 
+/// Like [`duration`], rounded to two significant digits: "1.4 s".
+pub(crate) fn rough_duration(ns: i64) -> String {
+    let unit = 10_i64.pow(ns.max(1).ilog10().saturating_sub(1));
+    duration(ns.saturating_add(unit / 2) / unit * unit)
+}
+
 /// Formats the time of a finding or an event on `clock`, to the microsecond: `ts` for real time, and `sim` for simulated
 /// time.
 pub fn on_clock(clock: Clock, ts: u64, sim: Option<u64>) -> String {
@@ -50,14 +56,14 @@ fn decimals(ns_per_point: f64) -> usize {
 }
 
 /// Formats a time since the start of the trace, with enough digits to resolve `ns_per_point`: "1.2 ms" in a wide view,
-/// and "1.204331 ms" in a narrow one. The unit is ms, as in reports, except in views of minutes or hours, which use
-/// seconds, and in narrow views of the first millisecond, which use µs.
+/// and "1.204331 ms" in a narrow one. After the first second the unit is s, as in the log, unless the digits resolve
+/// less than a microsecond. Narrow views of the first millisecond use µs.
 pub fn moment(ns: i64, ns_per_point: f64) -> String {
     let sign = if ns < 0 { "-" } else { "" };
     let ns = ns.unsigned_abs();
     let digits = decimals(ns_per_point);
     let (full, name) = match (digits, ns) {
-        (..=2, 1_000_000_000..) => (9, "s"),
+        (..=6, 1_000_000_000..) => (9, "s"),
         (7.., ..1_000_000) => (3, "µs"),
         _ => (6, "ms"),
     };
@@ -115,9 +121,10 @@ mod tests {
             (1_204_331, 900.0, "1.2043 ms"),
             (1_204_331, 1_000.0, "1.204 ms"),
             (1_204_331, 1_000_000.0, "1 ms"),
-            (12_204_331_000, 1_000_000.0, "12204 ms"),
+            (12_204_331_000, 1_000_000.0, "12.204 s"),
             (12_204_331_000, 10_000_000.0, "12.20 s"),
             (12_204_331_000, 1e12, "12 s"),
+            (12_204_331_000, 1_000.0, "12.204331 s"),
             (12_204_331_000, 100.0, "12204.3310 ms"),
             (204_331, 100.0, "204.3 µs"),
             (-5, 0.001, "-0.005 µs"),

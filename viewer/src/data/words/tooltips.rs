@@ -1,4 +1,4 @@
-//! Generates the tooltip of a block on the timeline, which the details panel shows too. It gives a title, the duration
+//! Generates the tooltip of a block on the timeline. It gives a title, the duration
 //! and, for a lock, the tasks that held it and waited for it.
 
 use peerscope_detect::describe::in_term;
@@ -11,9 +11,9 @@ use super::event_text;
 use super::labels::{UNKNOWN_ROLE, block_labels, lock_of_block, role_word, share, waits_for, waits_for_any};
 use super::messages::{handling_lines, rpc_fate};
 use super::names::{self, author, enumerate};
-use super::{duration, levels, things};
+use super::{duration, things};
 use crate::data::lane::{Block, Lane, Look, Subject};
-use crate::data::lanes::known::{Known, last_word_of_peer, release_behind, stops_early};
+use crate::data::lanes::known::{Known, release_behind, stops_early};
 use crate::time::axis::Times;
 
 /// How many names are listed before the rest are only counted.
@@ -28,6 +28,11 @@ const MAX_CHAIN: usize = 6;
 pub fn block_tooltip(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let trace = facts.trace();
     match block.look {
+        _ if let Some([title, ..]) = lane.stored_labels(block) => {
+            let length = duration(times.end(block.end).saturating_sub(times.at(block.begin)).max(0));
+            let rule = (lane.subject == Subject::Leaders).then(|| lane.about.clone());
+            [title.clone(), format!("lasted {length}")].into_iter().chain(rule).collect()
+        }
         Look::Follower | Look::Candidate | Look::Leader | Look::PreCandidate | Look::Learner | Look::OtherRole => {
             let word = role_word(trace.event(block.begin), block.look);
             let term = lane.term(trace, block);
@@ -50,7 +55,6 @@ pub fn block_tooltip(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Bl
         Look::HeldByTwo => clash_tooltip(facts, times, lane, block),
         Look::Queue => queue_tooltip(facts, times, lane, block),
         Look::Stored | Look::WaitToSend | Look::WaitToReceive => things::channel_tooltip(facts, times, block),
-        Look::LogLength | Look::Committed | Look::Applied => levels::tooltip(facts, times, block),
         Look::Value => things::value_tooltip(facts, times, block),
         Look::Operation | Look::OperationUnclear => things::operation_tooltip(facts, times, block),
         _ if block.end == Some(block.begin) => {
@@ -65,50 +69,6 @@ pub fn block_tooltip(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Bl
 fn titled(facts: &Facts<'_>, times: Times<'_>, lane: &Lane, block: Block) -> Vec<String> {
     let title = block_labels(facts, lane, block).into_iter().next();
     vec![title.unwrap_or_else(|| event_text(facts, block.begin)), lasted(facts, times, block.begin, block.end)]
-}
-
-/// Describes each wait, hold, role and task that `event` began or ended.
-pub fn event_tooltips(facts: &Facts<'_>, times: Times<'_>, event: EventId) -> Vec<Vec<String>> {
-    let trace = facts.trace();
-    let mut tooltips = Vec::new();
-    let wait = facts.waits().began_at(event).or_else(|| wait_ended_by(facts, event));
-    tooltips.extend(wait.map(|wait| wait_tooltip(facts, times, &wait)));
-    let hold = facts.holds().began_at(event).or_else(|| hold_ended_by(facts, event));
-    tooltips.extend(hold.map(|hold| hold_tooltip(facts, times, &hold)));
-    tooltips.extend(role_begun_by(facts, event).map(|(word, end)| {
-        let last = || last_word_of_peer(trace, trace.event(event).peer()?, event, end);
-        let known = if Known::new(facts).may_lack(trace.event(event)) { last() } else { None };
-        let span = (event, known.or(end));
-        role_tooltip(facts, times, &word, trace.event(event).term(), span, known.is_some())
-    }));
-    if let (Some(Kind::TaskBegin | Kind::TaskEnd), Some(task)) = (trace.event(event).kind(), trace.event(event).task())
-    {
-        tooltips.push(task_tooltip(facts, times, task));
-    }
-    tooltips
-}
-
-/// The wait that `event` ended. It began at the task's previous event, or at the send of the RPC that returns here.
-pub(super) fn wait_ended_by(facts: &Facts<'_>, event: EventId) -> Option<Wait> {
-    let before = facts.trace().previous_in_line(event);
-    let call = names::rpc_of(facts.trace().event(event)).and_then(|rpc| facts.rpcs().get(rpc).send);
-    let began = |begin: EventId| facts.waits().began_at(begin).filter(|wait| wait.end == Some(event));
-    before.and_then(began).or_else(|| call.and_then(began))
-}
-
-/// The hold that `event` ended.
-pub(super) fn hold_ended_by(facts: &Facts<'_>, event: EventId) -> Option<Hold> {
-    let lock = names::lock_of(facts.trace().event(event))?;
-    let before = EventId(event.0.checked_sub(1)?);
-    facts.holds().holders_at(lock, before).find(|hold| hold.release == Some(event))
-}
-
-/// The name and the end event of the role that `event` began.
-pub(super) fn role_begun_by(facts: &Facts<'_>, event: EventId) -> Option<(String, Option<EventId>)> {
-    let roles = facts.roles().all();
-    let role = &roles[roles.binary_search_by_key(&event, |role| role.begin).ok()?];
-    let end = if ending(facts, role.begin, role.end).is_some() { None } else { role.end };
-    Some((names::name(&role.role), end))
 }
 
 /// Describes a duration, such as "lasted 1.2 ms", or states that the interval is still open when the trace ends.
@@ -297,10 +257,10 @@ fn overtaken(facts: &Facts<'_>, hold: &Hold, grant: EventId) -> Vec<String> {
     lines
 }
 
-/// Lists the tasks that waited for the lock during `hold`. They either acquired it later, or are still waiting when the
-/// trace ends.
-fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
-    let mut waiting: Vec<TaskId> = Vec::new();
+/// Returns the tasks that waited for the lock during `hold`, the earliest first, and whether these are all. They either
+/// acquired it later, or are still waiting when the trace ends.
+pub(super) fn waiting_during(facts: &Facts<'_>, hold: &Hold) -> (Vec<TaskId>, bool) {
+    let mut waiting: Vec<(TaskId, EventId)> = Vec::new();
     let over = |event: EventId| hold.release.is_some_and(|release| event > release);
     let later = facts.holds().after(hold.acquire);
     // If the hold outlasts the searched range, some waiters may have been missed.
@@ -309,17 +269,27 @@ fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
         if let (Some(wait), Some(task)) = (other.wait, other.task)
             && !over(wait)
         {
-            waiting.push(task);
+            waiting.push((task, wait));
         }
     }
     let stuck = facts.wait_graph().stuck().iter().map(|stuck| &stuck.wait);
-    waiting.extend(stuck.filter(|wait| wait.on == WaitOn::Lock(hold.lock) && !over(wait.begin)).map(|wait| wait.task));
+    waiting.extend(
+        stuck
+            .filter(|wait| wait.on == WaitOn::Lock(hold.lock) && !over(wait.begin))
+            .map(|wait| (wait.task, wait.begin)),
+    );
     waiting.sort_unstable();
-    waiting.dedup();
+    waiting.dedup_by_key(|(task, _)| *task);
+    waiting.sort_unstable_by_key(|(_, since)| *since);
+    (waiting.into_iter().map(|(task, _)| task).collect(), last.is_none())
+}
+
+fn waiters(facts: &Facts<'_>, hold: &Hold) -> Option<String> {
+    let (waiting, is_complete) = waiting_during(facts, hold);
     // Look up names only for the tasks that are listed.
     let mut names: Vec<_> = waiting.iter().take(MAX_NAMED).map(|task| names::task_with_peer(facts, *task)).collect();
     names.resize(waiting.len(), String::new());
-    let more = if last.is_some() { ", and possibly others later" } else { "" };
+    let more = if is_complete { "" } else { ", and possibly others later" };
     (!names.is_empty()).then(|| format!("contended by {}{more}", enumerate(&names, MAX_NAMED)))
 }
 
@@ -432,7 +402,7 @@ pub(super) fn chain_of(facts: &Facts<'_>, task: TaskId) -> Option<String> {
     text.push_str(&root(facts, first.root, outlook == Outlook::Hung));
     match outlook {
         Outlook::Uncertain(doubt) => text.push_str(&format!(" (unconfirmed: {doubt})")),
-        Outlook::Idle => text.push_str(" (idle, not hung)"),
+        Outlook::Idle => text.push_str(" (not counted as hung)"),
         _ => {}
     }
     Some(text)

@@ -33,7 +33,7 @@ fn file_is_opened_and_then_checked() {
     fs::write(&path, TRACE).expect("written");
     let (steps, woken) = steps(vec![path]);
     let [Step::Opened(run, scene, notes), Step::Checked(report)] = &steps[..] else { panic!("opened, then checked") };
-    assert_eq!((run.trace().len(), scene.groups.len(), notes.len(), woken), (2, 2, 0, 2));
+    assert_eq!((run.trace().len(), scene.groups.len(), notes.len(), woken), (2, 3, 0, 2));
     assert_eq!(run.problems().len(), 1, "it has no end: {:?}", run.problems());
     assert_eq!(report.findings.iter().map(|finding| finding.detector).collect::<Vec<_>>(), ["two-leaders-in-term"]);
 }

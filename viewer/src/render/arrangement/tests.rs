@@ -34,12 +34,12 @@ fn left(scene: &Scene, text: &str) -> Vec<String> {
 fn filter_requires_all_words_and_excludes_those_with_a_minus() {
     let scene = scene();
     let all = left(&scene, "");
-    assert_eq!(all.len(), 6, "{all:?}");
+    assert_eq!(all.len(), 7, "{all:?}");
     let of = |is: &dyn Fn(&str) -> bool| all.iter().filter(|name| is(name)).cloned().collect::<Vec<String>>();
     assert_eq!(left(&scene, "1 role"), of(&|name| name == "peer 1 role"), "the name of its peer counts");
     assert_eq!(left(&scene, "RAFT"), of(&|name| name.contains("raft")), "the filter ignores case");
     assert_eq!(left(&scene, "älter"), of(&|name| name.contains("ÄLTER")), "also for non-ASCII letters");
-    assert_eq!(left(&scene, "-peer"), of(&|_| false));
+    assert_eq!(left(&scene, "-peer"), ["leader leader"]);
     assert_eq!(left(&scene, "role -1"), of(&|name| name == "peer 0 role"));
     assert_eq!(left(&scene, "role raft"), of(&|_| false), "all words, not one of them");
     for nothing_yet in ["", "  ", "-", " - "] {

@@ -3,50 +3,6 @@
 
 use super::*;
 
-const LOOKS: [Look; 41] = [
-    Look::Follower,
-    Look::Candidate,
-    Look::Leader,
-    Look::PreCandidate,
-    Look::Learner,
-    Look::OtherRole,
-    Look::Down,
-    Look::Alive,
-    Look::Polled,
-    Look::WaitsForLock,
-    Look::WaitsForReply,
-    Look::WaitsForTask,
-    Look::Sleeps,
-    Look::WaitsForOther,
-    Look::Held,
-    Look::HeldContended,
-    Look::HeldShared,
-    Look::HeldByTwo,
-    Look::Queue,
-    Look::Stored,
-    Look::WaitToSend,
-    Look::WaitToReceive,
-    Look::Value,
-    Look::Operation,
-    Look::OperationUnclear,
-    Look::Phase,
-    Look::Failed,
-    Look::Fault,
-    Look::Missing,
-    Look::Vote,
-    Look::Log,
-    Look::Term,
-    Look::Line,
-    Look::ReplyUsed,
-    Look::Invariant,
-    Look::Read,
-    Look::Write,
-    Look::Other,
-    Look::LogLength,
-    Look::Committed,
-    Look::Applied,
-];
-const FATES: [Fate; 7] = Fate::ALL;
 const SEVERITIES: [Severity; 3] = [Severity::Error, Severity::Warning, Severity::Info];
 
 fn both() -> [Palette; 2] {
@@ -56,14 +12,8 @@ fn both() -> [Palette; 2] {
 #[test]
 fn block_labels_are_legible() {
     for palette in both() {
-        for look in LOOKS {
-            for (term, depth) in (0..=8).flat_map(|term| [1, 2, 3, 5, 255].map(|depth| (term, depth))) {
-                let fill = palette.fill(look, term, depth);
-                let on_color = contrast(fill.text, fill.color);
-                assert!(on_color >= 4.5, "{look:?} of term {term}, depth {depth}: {on_color}");
-                let on_lines = contrast(fill.text, fill.lines);
-                assert!(on_lines >= 4.5, "{look:?} of term {term}, depth {depth}: {on_lines} on its lines");
-            }
+        for fill in Look::ALL.into_iter().map(|look| palette.fill(look)) {
+            assert!(contrast(fill.text, fill.color) >= 4.5 && contrast(fill.text, fill.lines) >= 4.5, "{fill:?}");
         }
     }
 }
@@ -71,7 +21,7 @@ fn block_labels_are_legible() {
 #[test]
 fn label_of_a_half_full_channel_is_legible() {
     for palette in both() {
-        let text = palette.fill(Look::Stored, 0, 1).text;
+        let text = palette.fill(Look::Stored).text;
         assert!(contrast(text, palette.background()) >= 4.5, "dark {}", palette.dark);
     }
 }
@@ -96,6 +46,7 @@ fn text_outside_of_blocks_is_legible() {
                 );
             }
         }
+        assert!(contrast(palette.success(), palette.background()) >= 4.5);
         for severity in SEVERITIES {
             let (disc, number) = palette.witness(severity);
             assert!(contrast(disc, number) >= 4.5, "{severity:?}");
@@ -104,29 +55,25 @@ fn text_outside_of_blocks_is_legible() {
                 assert!(got >= 4.5, "dark {}: {severity:?}: {got}", palette.dark);
             }
         }
-        for fate in FATES {
-            assert!(contrast(palette.fate(fate), palette.background()) >= 4.5, "dark {}: {fate:?}", palette.dark);
-        }
     }
 }
 
 #[test]
-fn faded_messages_keep_a_contrast_of_three_to_one() {
+fn only_failures_and_losses_are_red() {
     for palette in both() {
-        for ground in [palette.background(), palette.panel()] {
-            for fate in FATES {
-                let got = contrast(mix(ground, palette.fate(fate), Palette::legible_opacity(fate)), ground);
-                assert!(got >= 3.0, "dark {}: {fate:?} on {ground:?}: {got}", palette.dark);
-            }
-        }
+        let is_red = |color: Color32| color.r() > color.g().saturating_add(30) && color.g().abs_diff(color.b()) < 20;
+        let red = Look::ALL
+            .into_iter()
+            .filter(|look| is_red(palette.fill(*look).outline.unwrap_or(palette.fill(*look).color)));
+        assert_eq!(Vec::from_iter(red), [Look::TwoLeaders, Look::Lost, Look::HeldByTwo, Look::Failed]);
     }
 }
 
 #[test]
 fn blocks_stand_out_from_the_background() {
     for palette in both() {
-        for look in LOOKS.into_iter().filter(|look| !matches!(look, Look::Alive | Look::Learner | Look::Follower)) {
-            let fill = palette.fill(look, 3, 1);
+        for look in Look::ALL.into_iter().filter(|look| palette.fill(*look) != palette.fill(Look::Follower)) {
+            let fill = palette.fill(look);
             let edge = fill.outline.unwrap_or(fill.color);
             let got = contrast(edge, palette.background());
             assert!(got >= 1.4, "dark {}: {look:?}: {got}", palette.dark);
@@ -135,32 +82,12 @@ fn blocks_stand_out_from_the_background() {
 }
 
 #[test]
-fn roles_of_a_term_differ_without_their_colour() {
+fn roles_differ_without_their_colour() {
     for palette in both() {
-        let roles = [Look::Leader, Look::Candidate, Look::PreCandidate, Look::Follower, Look::Down];
-        for (index, one) in roles.iter().enumerate() {
-            for other in &roles[index + 1..] {
-                let (one, other) = (palette.fill(*one, 2, 1), palette.fill(*other, 2, 1));
-                let lightness = contrast(one.color, other.color);
-                assert!(one.pattern != other.pattern || lightness >= 2.0, "{one:?} {other:?} {lightness}");
-            }
-        }
-    }
-}
-
-#[test]
-fn term_has_one_color_that_differs_from_its_neighbors() {
-    for palette in both() {
-        assert_eq!(palette.term(2), palette.term(10), "the hues cycle");
-        assert_eq!(palette.fill(Look::Leader, 2, 1).color, palette.term(2));
-        for term in 0..=8 {
-            let (a, b) = (palette.term(term), palette.term(term + 1));
-            let apart: i32 = [(a.r(), b.r()), (a.g(), b.g()), (a.b(), b.b())]
-                .iter()
-                .map(|(a, b)| (i32::from(*a) - i32::from(*b)).abs())
-                .sum();
-            assert!(apart >= 90, "terms {term} and {}: {apart}", term + 1);
-        }
-        let _ = palette.term(u64::MAX);
+        let [leader, candidate, follower] =
+            [Look::Leader, Look::Candidate, Look::Follower].map(|look| palette.fill(look));
+        assert!(contrast(leader.color, candidate.color) >= 2.5 && contrast(leader.color, follower.color) >= 2.5);
+        assert!(contrast(candidate.color, follower.color) >= 1.5);
+        assert!(candidate.outline.is_some() && leader.outline.or(follower.outline).is_none());
     }
 }

@@ -1,113 +1,102 @@
-//! Writes the name of each call or message beside its arrow, where that covers nothing.
+//! Writes the outcome or the name of each message beside its arrow, where that covers nothing.
 
-use std::cell::LazyCell;
+use eframe::egui::{Align2, FontId, Painter, Pos2, Rect, Vec2, pos2, vec2};
 
-use eframe::egui::{Align2, FontId, Painter, Pos2, Rect, pos2, vec2};
-
+use super::arrows::{CROSS, ends, is_in_rows};
 use super::blocks::rect_of;
 use crate::data::lane::Look;
+use crate::data::scene::Fate;
 use crate::render::colors::Palette;
-use crate::render::picture::{Arrow, DISC, Picture, Placed};
+use crate::render::picture::{Arrow, DISC, Picture, Placed, Reason};
 
-/// Returns the name of an arrow's message, if it has one.
+/// Returns the caption of an arrow, if it has one.
 pub(crate) type Names<'a> = dyn Fn(&Arrow) -> Option<String> + 'a;
 
-/// Among more arrows than this, a reader could not tell which one a name belongs to.
-const MOST_ARROWS: usize = 150;
-/// How many arrows try to place their name in one frame.
+/// Among more arrows than this, only those of the selection get a caption.
+const FEW: usize = 24;
+/// How many arrows try to place their caption in one frame.
 const MOST_CANDIDATES: usize = 40;
-/// The font size, the distance from the arrow, and the length of the shortest arrow with a name, in points.
+/// The font size, and the distance from the arrow, in points.
 const SIZE: f32 = 11.0;
 const GAP: f32 = 4.0;
-const SHORTEST: f32 = 24.0;
-/// The positions to try, as fractions of the arrow. The outer ones avoid a peer that the arrow passes.
-const ALONG: [f32; 3] = [0.5, 0.25, 0.75];
-/// How many blocks a [`Group`] has.
-const GROUP: usize = 32;
+/// The vertical distances from the callee that are tried, in points.
+const DISTANCES: [f32; 6] = [9.0, 13.0, 17.0, 22.0, 28.0, 36.0];
 
-/// Neighboring blocks and their bounds, so that a name is compared only with the blocks near it.
-struct Group<'a> {
-    blocks: &'a [Placed],
-    bounds: Rect,
-}
+/// The horizontal distances that are tried for a message of the selection, if other arrows are next to it.
+const ASIDE: [f32; 5] = [0.0, 24.0, 48.0, 96.0, 144.0];
 
-impl<'a> Group<'a> {
-    fn new(blocks: &'a [Placed]) -> Self {
-        Group { blocks, bounds: blocks.iter().map(rect_of).fold(Rect::NOTHING, Rect::union) }
-    }
+/// The space around the point where an arrow leaves the view, in which that gets its label.
+const AROUND_EXIT: Vec2 = vec2(320.0, 56.0);
 
-    fn is_under(&self, rect: Rect) -> bool {
-        let is_hit = |block: &Placed| block.look != Look::Alive && rect_of(block).intersects(rect);
-        self.bounds.intersects(rect) && self.blocks.iter().any(is_hit)
-    }
-}
-
-/// Paints the names. `taken` has the labels that are already painted.
-pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, names: &Names<'_>, mut taken: Vec<Rect>) {
-    if picture.arrows.len() > MOST_ARROWS {
+/// Paints the captions, each on a patch that hides the ticks and the cursor under it.
+pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, names: &Names<'_>) {
+    let is_dimmed = |index: usize| picture.past.as_ref().is_some_and(|past| !past.arrows.contains(&index));
+    let is_wanted =
+        |arrow: &Arrow| arrow.cut.is_none() && (arrow.reason != Reason::InView || picture.arrows.len() <= FEW);
+    let arrows = picture.arrows.iter().enumerate().filter(|(index, arrow)| is_wanted(arrow) && !is_dimmed(*index));
+    let mut candidates = Vec::from_iter(arrows.map(|(_, arrow)| arrow));
+    candidates.retain(|arrow| is_in_rows(painter, if arrow.leg.is_reply { arrow.from } else { arrow.to }));
+    if candidates.is_empty() {
         return;
     }
-    let is_dimmed = |index: usize| picture.past.as_ref().is_some_and(|past| !past.arrows.contains(&index));
-    let mut candidates = Vec::from_iter(0..picture.arrows.len());
-    candidates.retain(|index| has_name(&picture.arrows[*index]) && !is_dimmed(*index));
-    // The messages of the selected finding come first.
-    candidates.sort_by_key(|index| !picture.focus.arrows.contains(index));
-    let groups = LazyCell::new(|| Vec::from_iter(picture.blocks.chunks(GROUP).map(Group::new)));
-    for index in candidates.into_iter().take(MOST_CANDIDATES) {
-        let arrow = &picture.arrows[index];
+    candidates.sort_by_key(|arrow| (arrow.reason, arrow.leg.fate != Fate::Dropped, !arrow.leg.is_reply));
+    let is_solid = |block: &&Placed| block.look != Look::Alive && block.bottom - block.top > GAP;
+    let mut taken = Vec::from_iter(picture.blocks.iter().filter(is_solid).map(rect_of));
+    taken.extend(
+        picture
+            .markers
+            .iter()
+            .map(|marker| Rect::from_center_size(pos2(marker.disc.0, marker.disc.1), Vec2::splat(2.0 * DISC))),
+    );
+    taken.extend(picture.exits.iter().map(|exit| Rect::from_center_size(pos2(exit.at.0, exit.at.1), AROUND_EXIT)));
+    for arrow in candidates.into_iter().take(MOST_CANDIDATES) {
         let Some(name) = names(arrow) else { continue };
-        let color = palette.fate(arrow.fate);
+        let color = if arrow.leg.fate == Fate::Dropped {
+            palette.loss()
+        } else {
+            palette.message(arrow.reason != Reason::InView)
+        };
         let galley = painter.layout_no_wrap(name, FontId::proportional(SIZE), color);
         let is_free = |rect: &Rect| {
             painter.clip_rect().contains_rect(*rect)
+                && !picture.arrows.iter().any(|other| crosses(ends(other), rect.expand2(vec2(CROSS, 0.0))))
                 && !taken.iter().any(|other| other.intersects(*rect))
-                && !covers_a_mark(picture, *rect)
-                && !groups.iter().any(|group| group.is_under(*rect))
         };
-        if let Some(rect) = places(arrow, galley.size().x, galley.size().y).find(is_free) {
+        let (size, distances) =
+            (galley.size(), if arrow.reason == Reason::Selected { &ASIDE[..] } else { &ASIDE[..1] });
+        if let Some(rect) = distances.iter().flat_map(|aside| places(arrow, size, *aside)).find(is_free) {
+            painter.rect_filled(rect.expand2(vec2(2.0, 0.0)), 2.0, palette.background());
             painter.galley(rect.min.round(), galley, color);
             taken.push(rect.expand2(vec2(GAP, 0.0)));
         }
     }
 }
 
-/// A reply belongs to the request before it, a merged arrow shows its count, and a stub has no room.
-fn has_name(arrow: &Arrow) -> bool {
-    let (from, to) = ends(arrow);
-    !arrow.is_reply && arrow.piece.count == 1 && arrow.arrived && arrow.cut.is_none() && from.distance(to) >= SHORTEST
-}
-
-fn ends(arrow: &Arrow) -> (Pos2, Pos2) {
-    (pos2(arrow.from.0, arrow.from.1), pos2(arrow.to.0, arrow.to.1))
-}
-
-/// The rectangles of this size that lie just beside `arrow`. The left comes first, because a reply is on the right.
-fn places(arrow: &Arrow, width: f32, height: f32) -> impl Iterator<Item = Rect> {
-    let (from, to) = ends(arrow);
-    let way = to - from;
-    // A slanted arrow would cross a name that is level with it, so there the name touches it with a corner.
-    let is_steep = way.x.abs() * height / 2.0 < way.y.abs() * (GAP - 1.0);
-    let (left, right) = match (is_steep, way.x * way.y > 0.0) {
-        (true, _) => (Align2::RIGHT_CENTER, Align2::LEFT_CENTER),
-        (false, true) => (Align2::RIGHT_TOP, Align2::LEFT_BOTTOM),
-        (false, false) => (Align2::RIGHT_BOTTOM, Align2::LEFT_TOP),
-    };
-    let sides = [(left, -GAP), (right, GAP)];
-    sides.into_iter().flat_map(move |(anchor, gap)| {
-        ALONG.map(|along| anchor.anchor_size(from + way * along + vec2(gap, 0.0), vec2(width, height)))
+/// The rectangles of this size beside `arrow`, near the callee. A request prefers the left, and a reply the right.
+fn places(arrow: &Arrow, size: Vec2, aside: f32) -> impl Iterator<Item = Rect> {
+    let [from, to] = ends(arrow);
+    let (start, way) = if arrow.leg.is_reply { (from, to - from) } else { (to, from - to) };
+    let x_at = move |y: f32| start.x + way.x * ((y - start.y).abs() / way.y.abs().max(1.0)).min(1.0);
+    let along = DISTANCES.into_iter().filter(move |distance| *distance <= way.y.abs());
+    // The caption of a message that never arrived belongs next to its end.
+    let heights = arrow
+        .leg
+        .to
+        .is_none()
+        .then_some(to.y)
+        .into_iter()
+        .chain(along.map(move |distance| start.y + distance.copysign(way.y)));
+    let is_reply = arrow.leg.is_reply;
+    heights.flat_map(move |y| {
+        let edges = [x_at(y - size.y / 2.0), x_at(y + size.y / 2.0)];
+        let left = Align2::RIGHT_CENTER.anchor_size(pos2(edges[0].min(edges[1]) - CROSS - GAP - aside, y), size);
+        let right = Align2::LEFT_CENTER.anchor_size(pos2(edges[0].max(edges[1]) + CROSS + GAP + aside, y), size);
+        if is_reply { [right, left] } else { [left, right] }
     })
 }
 
-/// Whether a name in `rect` would cover an arrow or a marker.
-fn covers_a_mark(picture: &Picture, rect: Rect) -> bool {
-    let near = rect.expand(DISC);
-    picture.arrows.iter().any(|arrow| crosses(ends(arrow), rect))
-        || picture.bundles.iter().any(|it| crosses((pos2(it.x, it.y.0), pos2(it.x, it.y.1)), rect.expand(GAP)))
-        || picture.markers.iter().any(|marker| near.contains(pos2(marker.disc.0, marker.disc.1)))
-}
-
 /// Whether the line passes through `rect`: their bounds overlap, and `rect` has corners on both sides of it.
-fn crosses((from, to): (Pos2, Pos2), rect: Rect) -> bool {
+fn crosses([from, to]: [Pos2; 2], rect: Rect) -> bool {
     if !Rect::from_two_pos(from, to).intersects(rect) {
         return false;
     }

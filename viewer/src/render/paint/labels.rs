@@ -9,30 +9,30 @@ use eframe::egui::{Color32, FontId, Galley, Painter, Pos2, Rect, TextFormat, pos
 
 use super::blocks::rect_of;
 use super::focus::BACK;
-use super::points::is_point;
+
 use crate::data::lane::Look;
 use crate::render::colors::{Palette, mix};
-use crate::render::layout::ROLE_POINTS;
+
 use crate::render::picture::{DISC, Picture, Placed};
 
 /// Returns a block's labels, longest first.
 type Labels<'a> = dyn Fn(&Placed) -> Vec<String> + 'a;
 
 /// Blocks narrower or lower than this many points get no label.
-const NARROW: f32 = 16.0;
+const NARROW: f32 = 11.0;
 const LOW: f32 = 10.0;
 /// The padding between a block's edges and its label.
 const MARGIN: f32 = 5.0;
+/// A block narrower than this many points has half of that padding.
+const TIGHT: f32 = 50.0;
 /// How far the patch under a label extends to each side, so that no line touches a letter.
 const PATCH: f32 = 3.0;
 /// The half-width of an event's mark.
-const MARK: f32 = 6.0;
+const MARK: f32 = 4.0;
 /// The font size of the labels next to marks, in points.
-const SMALL: f32 = 9.5;
+const SMALL: f32 = 10.0;
 /// The minimum width for a truncated label.
-const CUT: f32 = 40.0;
-/// The width that the full label of a role needs.
-const ROLE_LABEL: f32 = 140.0;
+const CUT: f32 = 60.0;
 /// The text at the end of a wait or hold that is still open: in a complete trace, and in one that stops early.
 const NEVER_ENDS: &str = "never ends";
 const NOT_ENDED: &str = "not ended";
@@ -46,21 +46,26 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
     let places = tracks.iter().enumerate().flat_map(|(own, track)| track.clone().map(move |index| (own, index)));
     for (own, index) in places {
         let block = &picture.blocks[index];
-        let is_low = block.bottom - block.top < LOW || block.look.is_level() || block.look == Look::Tasks;
-        let has_words = block.piece.count == 1 && !is_low && !is_point(block);
+        let is_low = block.bottom - block.top < LOW || block.look == Look::Tasks;
+        let has_words = block.piece.count == 1 && !is_low && !block.is_point();
         if has_words && block.right - block.left < NARROW {
             if let Some(last) = last_role(&picture.blocks[index..tracks[own].end]) {
                 write_after(painter, picture, last, &discs, &labels(block), palette);
             }
         } else if has_words {
             let mut room = beside(&discs, free(picture, &tracks, own, index));
-            if block.look.is_role() {
-                room = between_marks(picture, room);
+            let is_state = block.look.is_role() || block.look == Look::Down;
+            if is_state {
+                room = evenly_shaded(picture, between_marks(picture, room));
             }
             if room.width() >= NARROW {
                 let colors = colors(block, picture.steps_back(index), palette);
-                let is_open = block.open && block.look.should_end();
-                let end = is_open.then_some(if picture.stops_early { NOT_ENDED } else { NEVER_ENDS });
+                let end = match picture.shade_at(room.center().x, room.center().y) {
+                    Some(shade) if block.look.is_role() => Some(shade.kind.name()),
+                    _ if !block.open || !block.look.should_end() => None,
+                    _ if picture.stops_early => Some(NOT_ENDED),
+                    _ => Some(NEVER_ENDS),
+                };
                 let put = |room, text| put(painter, picture, palette, room, text, colors);
                 write(painter, block, room, colors.0, &labels(block), end, put);
             }
@@ -71,11 +76,16 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
 /// Labels the marks that have a strip of their own, where a label fits before the next mark.
 fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Palette, labels: &Labels<'_>) {
     let blocks = &picture.blocks[track];
+    let is_of_raft = |mark: &Placed| matches!(mark.look, Look::Vote | Look::Log | Look::Term);
+    // Only the Raft events below a role have a strip of their own.
+    let is_role = |block: &Placed| block.look.is_role() && block.lane == blocks[0].lane;
+    if !is_of_raft(&blocks[0]) || !picture.blocks.iter().any(is_role) {
+        return;
+    }
     let next = blocks.iter().skip(1).map(|next| next.left - MARK).chain([painter.clip_rect().right()]);
     for (mark, end) in blocks.iter().zip(next) {
         let left = mark.left + MARK + PATCH / 2.0;
-        let is_low = mark.bottom - mark.top < ROLE_POINTS;
-        if !is_point(mark) || !is_low || mark.piece.count > 1 || end - left < NARROW {
+        if mark.piece.count > 1 || end - left < NARROW {
             continue;
         }
         // The last wording is the shortest.
@@ -143,7 +153,7 @@ fn free(picture: &Picture, tracks: &[Range<usize>], own: usize, index: usize) ->
         let near = blocks[first..].iter().take_while(|other| other.left < rect.right() + MARK);
         let near = near.filter(|other| other.top < rect.bottom() && rect.top() < other.bottom);
         over.extend(near.map(|other| {
-            if is_point(other) { (other.left - MARK, other.left + MARK) } else { (other.left, other.right) }
+            if other.is_point() { (other.left - MARK, other.left + MARK) } else { (other.left, other.right) }
         }));
     }
     over.sort_by(|one, other| one.0.total_cmp(&other.0));
@@ -174,27 +184,25 @@ fn beside(discs: &[Pos2], room: Rect) -> Rect {
     widest(room, &over)
 }
 
-/// The part of `room` for the label of a role. It is free of witnesses, and if possible of the ends of lost messages,
-/// which are painted under it.
+/// The widest part of `room` that is free of witnesses.
 fn between_marks(picture: &Picture, room: Rect) -> Rect {
-    let is_near = |(x, y): &(f32, f32)| room.expand2(vec2(3.0 * MARK, MARK)).contains(pos2(*x, *y));
-    let avoiding = |mut over: Vec<(f32, f32)>| {
-        over.sort_by(|one, other| one.0.total_cmp(&other.0));
-        match over.first() {
-            Some((first, _)) if first - room.left() >= ROLE_LABEL => room.with_max_x(first.min(room.right())),
-            _ => widest(room, &over),
-        }
-    };
-    let witnesses = picture.markers.iter().map(|marker| marker.at).filter(is_near).map(|(x, _)| (x - MARK, x + MARK));
-    let lost = picture.arrows.iter().filter(|arrow| !arrow.arrived).map(|arrow| arrow.from).filter(is_near);
-    let clear = avoiding(witnesses.clone().chain(lost.map(|(x, _)| (x, x + 3.0 * MARK))).collect());
-    if clear.width() >= ROLE_LABEL { clear } else { avoiding(witnesses.collect()) }
+    let on_row = picture.markers.iter().filter(|marker| room.y_range().contains(marker.at.1));
+    let mut over = Vec::from_iter(on_row.map(|marker| (marker.at.0 - MARK, marker.at.0 + MARK)));
+    over.sort_by(|one, other| one.0.total_cmp(&other.0));
+    widest(room, &over)
+}
+
+/// The widest part of `room` in which no outage begins or ends.
+fn evenly_shaded(picture: &Picture, room: Rect) -> Rect {
+    let on_row = picture.shades_between(room.left(), room.right(), room.center().y).iter();
+    widest(room, &Vec::from_iter(on_row.flat_map(|shade| [shade.rect[0], shade.rect[2]]).map(|x| (x, x))))
 }
 
 /// The preferred color of a block's text, and the color of the block under it.
 fn colors(block: &Placed, is_dimmed: bool, palette: Palette) -> (Color32, Color32) {
-    let fill = palette.fill(block.look, block.term, block.depth);
-    let text = if is_dimmed || block.look == Look::Alive { palette.text_weak() } else { fill.text };
+    let fill = palette.fill(block.look);
+    let is_quiet = matches!(block.look, Look::Follower | Look::NoLeader | Look::Phase | Look::Unreliable);
+    let text = if is_dimmed || is_quiet { palette.text_weak() } else { fill.text };
     (text, if is_dimmed { mix(palette.background(), fill.color, BACK) } else { fill.color })
 }
 
@@ -210,17 +218,19 @@ pub(super) fn put(
 ) {
     let rect = Rect::from_min_size(pos2(room.left(), middle(painter, room, text.size().y)), text.size());
     let ground = shaded(picture, palette, rect.center(), ground);
-    let patch = text.mesh_bounds.translate(rect.min.to_vec2()).expand2(vec2(PATCH, 0.0));
+    // It has the full height, because the rest of a line would look like a comma.
+    let patch = Rect::from_x_y_ranges(rect.x_range().expand(PATCH), room.y_range());
+    let patch = patch.intersect(room.expand2(vec2(1.0, -1.0)));
     painter.rect_filled(patch, 0.0, ground);
     painter.galley_with_override_text_color(rect.min, text, Palette::legible(color, ground));
 }
 
 /// How the color `ground` looks at a position, which an outage may shade.
-pub(super) fn shaded(picture: &Picture, palette: Palette, at: Pos2, ground: Color32) -> Color32 {
+fn shaded(picture: &Picture, palette: Palette, at: Pos2, ground: Color32) -> Color32 {
     picture.shade_at(at.x, at.y).map_or(ground, |shade| ground.blend(palette.shade(shade.coverage)))
 }
 
-/// Draws the longest of `labels` that fits, and `end` at the right if there is room for both. A shorter label is used
+/// Draws the longest of `labels` that fits, and `end` after it if there is room for both. A shorter label is used
 /// to make room for `end`, but not the shortest of several.
 fn write(
     painter: &Painter,
@@ -231,11 +241,15 @@ fn write(
     end: Option<&str>,
     put: impl Fn(Rect, Arc<Galley>),
 ) {
-    let font = FontId::proportional(if room.height() >= 18.0 { 13.0 } else { 12.0 });
-    // Indent the label past the triangle that marks a finding.
-    let indent = if block.piece.worst.is_some() { MARGIN + 4.0 } else { MARGIN };
-    let mut left = room.left() + indent;
-    let right = room.right() - MARGIN;
+    let font = FontId::proportional(match room.height() {
+        ..13.0 => SMALL,
+        ..15.0 => 11.0,
+        _ => 12.0,
+    });
+    // A narrow block has room for a digit or two, such as the id of a leader.
+    let margin = if room.width() < TIGHT { MARGIN / 2.0 } else { MARGIN };
+    let mut left = room.left() + margin;
+    let right = room.right() - margin;
     let end = end.map(|end| painter.layout_no_wrap(end.to_owned(), FontId::proportional(11.0), color));
     let fits = |labels: &[String], room: f32| {
         let labels = labels.iter().filter(|label| !label.is_empty() && !is_too_long(label, font.size, room));
@@ -248,8 +262,10 @@ fn write(
         fits(worthy, right - left - 4.0 * MARGIN - end.size().x)
     });
     let written = beside.or_else(|| fits(labels, right - left));
-    // If even the shortest label does not fit, truncate it.
-    let cut = labels.last().filter(|label| right - left >= CUT && label.chars().count() > 2);
+    // If even the shortest label does not fit, truncate it. A part of a number would be another number.
+    let has_numbers =
+        block.look.is_role() || matches!(block.look, Look::NoLeader | Look::Down | Look::Fault | Look::Unreliable);
+    let cut = labels.last().filter(|_| right - left >= CUT && !has_numbers);
     let cut = cut.filter(|_| written.is_none()).map(|label| {
         let mut job = LayoutJob::single_section(label.clone(), TextFormat::simple(font.clone(), color));
         job.wrap = TextWrapping::truncate_at_width(right - left);
@@ -262,8 +278,9 @@ fn write(
     }
     if let Some(galley) = end {
         let at = right - galley.size().x - MARGIN;
+        // What never ends runs into the end of the trace, where the cursor and the last messages are.
         if at >= left {
-            put(room.with_min_x(at), galley);
+            put(room.with_min_x(if block.look.is_role() { at } else { left }), galley);
         }
     }
 }

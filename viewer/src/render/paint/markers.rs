@@ -1,27 +1,20 @@
 //! Paints the markers of witnesses, the events that findings cite as evidence. The selected finding's witnesses are
-//! numbered discs, and those of other findings are diamonds.
+//! numbered discs, and those of other findings are dots.
 
-use eframe::egui::{Align2, FontId, Painter, Shape, Stroke, pos2, vec2};
+use eframe::egui::{Align2, FontId, Painter, Stroke, pos2};
 
-use super::canvas::Canvas;
+use super::arrows::circle;
 use crate::render::colors::Palette;
 use crate::render::picture::{DISC, Marker};
 
+/// The radius of a witness without a number, in points.
+const DOT: f32 = 3.0;
+
 /// Paints the witnesses over everything else.
 pub(super) fn paint(painter: &Painter, markers: &[Marker], palette: Palette) {
-    let strip = painter.clip_rect();
-    let mut guides = Canvas::new(painter);
-    for marker in markers.iter().filter(|marker| marker.number.is_some()) {
-        let color = palette.severity(marker.severity).gamma_multiply(0.28);
-        guides.vertical(marker.at.0, strip.y_range(), 1.0, color);
-    }
-    guides.paint(painter);
     for marker in markers.iter().filter(|marker| marker.number.is_none()) {
-        let (x, y) = marker.at;
-        let corners =
-            [vec2(0.0, -4.0), vec2(4.0, 0.0), vec2(0.0, 4.0), vec2(-4.0, 0.0)].map(|corner| pos2(x, y) + corner);
-        let stroke = Stroke::new(1.0, palette.background());
-        painter.add(Shape::convex_polygon(corners.to_vec(), palette.severity(marker.severity), stroke));
+        let outline = Stroke::new(1.0, palette.background());
+        circle(painter, pos2(marker.at.0, marker.at.1), DOT, palette.severity(marker.severity), outline);
     }
     let numbered = || markers.iter().filter(|marker| marker.number.is_some());
     // Draw all leader lines first, so that none crosses a number.

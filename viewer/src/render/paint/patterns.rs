@@ -1,7 +1,7 @@
-//! Paints the fill patterns of timeline blocks (stripes, hatching and dots) as polygons clipped to the block. Patterns
+//! Paints the fill patterns of timeline blocks (stripes and hatching) as polygons clipped to the block. Patterns
 //! are aligned to the screen, so they continue seamlessly across adjacent blocks.
 
-use eframe::egui::{Color32, Pos2, Rect, pos2, vec2};
+use eframe::egui::{Color32, Pos2, Rect};
 
 use super::canvas::Canvas;
 use crate::render::colors::Pattern;
@@ -12,10 +12,6 @@ const WIDTH: f32 = 3.5;
 /// The spacing and width of hatch lines, which are finer.
 const FINE_STEP: f32 = 7.0;
 const FINE_WIDTH: f32 = 1.6;
-/// The spacing and width of dots.
-const DOTS: f32 = 6.0;
-const DOT: f32 = 2.0;
-
 /// Lays a pattern over `rect`.
 pub(super) fn paint(canvas: &mut Canvas, rect: Rect, pattern: Pattern, color: Color32) {
     let rect = rect.intersect(canvas.clip());
@@ -26,7 +22,6 @@ pub(super) fn paint(canvas: &mut Canvas, rect: Rect, pattern: Pattern, color: Co
         Pattern::Plain | Pattern::Hollow => {}
         Pattern::Slanted => slanted(canvas, rect, STEP, WIDTH, color),
         Pattern::Hatched => slanted(canvas, rect, FINE_STEP, FINE_WIDTH, color),
-        Pattern::Dotted => dotted(canvas, rect, color),
     }
 }
 
@@ -64,20 +59,4 @@ fn cut(corners: &[Pos2], inside: impl Fn(Pos2) -> f32) -> Vec<Pos2> {
         }
     }
     kept
-}
-
-fn dotted(canvas: &mut Canvas, rect: Rect, color: Color32) {
-    let first = |edge: f32| (edge / DOTS).ceil() * DOTS;
-    let columns = ((rect.right() - DOT - first(rect.left())) / DOTS).floor().clamp(-1.0, 2000.0) as i32;
-    let rows = ((rect.bottom() - DOT - first(rect.top())) / DOTS).floor().clamp(-1.0, 100.0) as i32;
-    for row in 0..=rows {
-        // Every second row is shifted, which looks less like a grid of lines.
-        let shift = if row % 2 == 0 { 0.0 } else { DOTS / 2.0 };
-        for column in 0..=columns {
-            let at = pos2(first(rect.left()) + column as f32 * DOTS + shift, first(rect.top()) + row as f32 * DOTS);
-            if at.x + DOT <= rect.right() {
-                canvas.rect(Rect::from_min_size(at, vec2(DOT, DOT)), color);
-            }
-        }
-    }
 }

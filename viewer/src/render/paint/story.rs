@@ -49,6 +49,12 @@ pub(crate) fn story(
         let stroke = Stroke::new(1.5, arrow_color(arrow.kind, palette));
         match arrow.kind {
             ArrowKind::Message | ArrowKind::Before => _ = painter.line_segment([from, tip - direction * 3.0], stroke),
+            ArrowKind::Lost => {
+                let end = diagram.end(arrow) + offset;
+                painter.line_segment([from, end], stroke);
+                arrows::cross(painter, end, stroke.color, palette.background());
+                continue;
+            }
             _ => painter.extend(Shape::dashed_line(&[from, tip], stroke, 5.0, 3.0)),
         }
         arrows::head(painter, tip, direction, 9.0, stroke.color);
@@ -78,11 +84,11 @@ pub(crate) fn story(
 }
 
 fn fill(kind: BarKind, palette: Palette) -> Fill {
-    let of = |look| palette.fill(look, 0, 0);
+    let of = |look| palette.fill(look);
     match kind {
         BarKind::CutOff => Fill { pattern: Pattern::Slanted, lines: palette.hatch(), outline: None, ..of(Look::Down) },
         BarKind::Stopped => of(Look::Down),
-        BarKind::Role(role, term) => {
+        BarKind::Role(role, _) => {
             let look = match role {
                 Some("leader") => Look::Leader,
                 Some("candidate") => Look::Candidate,
@@ -90,9 +96,9 @@ fn fill(kind: BarKind, palette: Palette) -> Fill {
                 Some("learner") => Look::Learner,
                 _ => Look::Follower,
             };
-            palette.fill(look, term.unwrap_or(0), 0)
+            of(look)
         }
-        BarKind::Hold { lock, .. } => Fill { color: palette.term(lock as u64 + 1), ..of(Look::Held) },
+        BarKind::Hold { lock, .. } => Fill { color: palette.lock(lock), ..of(Look::Held) },
         BarKind::Wait => of(Look::WaitsForOther),
         BarKind::Pause => Fill { color: palette.severity(Severity::Warning), ..of(Look::Held) },
         _ => of(Look::Operation),

@@ -5,15 +5,16 @@ use std::cell::Cell;
 use eframe::egui::{Color32, Context, RawInput, Rect, Shape, pos2, vec2};
 use peerscope_detect::facts::OutageKind;
 use peerscope_detect::finding::Severity;
-use peerscope_trace::model::EventId;
+use peerscope_trace::model::{EventId, RpcId};
 
 use super::*;
 use crate::data::fold::Piece;
 use crate::data::lane::Look;
-use crate::data::scene::Fate;
+use crate::data::scene::{Fate, Leg, Message};
 use crate::export::raster::{Image, Raster};
 use crate::render::colors::contrast;
-use crate::render::picture::{Arrow, Shade};
+use crate::render::layout::RowOf;
+use crate::render::picture::{Arrow, Reason, Shade};
 
 const SIZE: (u32, u32) = (400, 200);
 
@@ -51,30 +52,14 @@ fn has(image: &Image, color: Color32) -> bool {
 }
 
 fn block(look: Look, left: f32, right: f32) -> Placed {
-    let piece = Piece { count: 1, ..folded(1) };
-    Placed {
-        lane: 0,
-        track: 0,
-        piece,
-        look,
-        left,
-        right,
-        top: 20.0,
-        bottom: 44.0,
-        open: false,
-        term: 2,
-        depth: 1,
-        level: 1.0,
-    }
-}
-
-fn folded(count: u32) -> Piece {
-    Piece { first: 0, count, begin: 0, end: 100, longest: 0, busy: 50, worst: None, grade: 0 }
+    let piece = Piece { first: 0, count: 1, begin: 0, end: 100, longest: 0, busy: 100, grade: 0 };
+    Placed { lane: 0, track: 0, piece, look, left, right, top: 20.0, bottom: 44.0, open: false, level: 1.0 }
 }
 
 fn arrow(fate: Fate, from: (f32, f32), to: (f32, f32)) -> Arrow {
-    let arrived = matches!(fate, Fate::Arrived | Fate::StaleTerm | Fate::Late);
-    Arrow { route: 0, piece: folded(1), fate, is_reply: false, from, to, arrived, others: 0, cut: None }
+    let receipt = matches!(fate, Fate::Arrived | Fate::StaleTerm).then_some(EventId(1));
+    let leg = Leg { from: EventId(0), to: receipt, message: Message::Rpc(RpcId(0)), is_reply: false, fate };
+    Arrow { id: (0, 0), leg, reason: Reason::InView, from, to, cut: None }
 }
 
 fn of_blocks(blocks: Vec<Placed>) -> Picture {
@@ -83,29 +68,6 @@ fn of_blocks(blocks: Vec<Placed>) -> Picture {
 
 fn no_labels(_: &Placed) -> Vec<String> {
     Vec::new()
-}
-
-#[test]
-fn two_leaders_of_one_term_have_one_colour_and_a_follower_has_another() {
-    let leader = block(Look::Leader, 10.0, 100.0);
-    let other = Placed { top: 80.0, bottom: 104.0, ..leader };
-    let follower = Placed { top: 140.0, bottom: 164.0, look: Look::Follower, ..leader };
-    let (image, _) = painted(&of_blocks(vec![leader, other, follower]), dark(), &no_labels);
-    assert_eq!(pixel(&image, 50, 32), dark().term(2));
-    assert_eq!(pixel(&image, 50, 92), dark().term(2));
-    assert_eq!(pixel(&image, 50, 152), dark().fill(Look::Follower, 2, 1).color);
-    assert_eq!(pixel(&image, 200, 32), dark().background());
-}
-
-#[test]
-fn finding_is_visible_on_narrow_and_covered_blocks() {
-    for (look, count) in [(Look::Held, 1), (Look::Held, 900), (Look::Vote, 1)] {
-        let piece = Piece { worst: Some(Severity::Error), ..folded(count) };
-        let small = Placed { piece, ..block(look, 50.0, 51.5) };
-        let over = Placed { track: 1, ..block(Look::WaitsForLock, 40.0, 90.0) };
-        let (image, _) = painted(&of_blocks(vec![small, over]), dark(), &no_labels);
-        assert!(has(&image, dark().severity(Severity::Error)), "{look:?} {count}");
-    }
 }
 
 #[test]
@@ -118,7 +80,7 @@ fn labels_are_drawn_only_where_they_fit() {
     let narrow = block(Look::Held, 10.0, 20.0);
     let (without, _) = painted(&of_blocks(vec![narrow]), dark(), &labels);
     assert_eq!(asked.get(), 0, "no labels are requested for a narrow block");
-    let fill = dark().fill(Look::Held, 2, 1);
+    let fill = dark().fill(Look::Held);
     assert!(!has(&without, fill.text));
     let wide = block(Look::Held, 10.0, 70.0);
     let (_, unlabeled_shapes) = painted(&of_blocks(vec![wide]), dark(), &no_labels);
@@ -134,21 +96,6 @@ fn open_wait_is_labeled_but_an_open_role_is_not() {
     let open = |look| Placed { open: true, ..block(look, 10.0, 300.0) };
     let shapes = |look| painted(&of_blocks(vec![open(look)]), dark(), &no_labels).1;
     assert_eq!(shapes(Look::WaitsForLock), shapes(Look::Leader) + 2);
-    let ends = Picture { end: Some(300.0), ..of_blocks(vec![open(Look::Leader)]) };
-    let (image, _) = painted(&ends, dark(), &no_labels);
-    let edge: Vec<bool> = (22..43).map(|y| pixel(&image, 298, y) == dark().background()).collect();
-    assert!(edge.contains(&true) && edge.contains(&false), "the right edge has teeth: {edge:?}");
-}
-
-#[test]
-fn each_message_outcome_has_its_color() {
-    for fate in [Fate::Arrived, Fate::StaleTerm, Fate::Late, Fate::Dropped, Fate::Unanswered] {
-        let ordinary = arrow(Fate::Arrived, (200.0, 20.0), (200.0, 180.0));
-        let shown =
-            Picture { arrows: vec![arrow(fate, (100.0, 100.0), (300.0, 100.0)), ordinary], ..Picture::default() };
-        let (image, _) = painted(&shown, dark(), &no_labels);
-        assert!(has(&image, dark().fate(fate)), "{fate:?}");
-    }
 }
 
 #[test]
@@ -195,66 +142,17 @@ fn non_finite_coordinates_do_not_panic() {
 }
 
 #[test]
-fn isolated_marks_are_diamonds_and_dense_ones_a_thin_bar() {
-    let marks = |distance: f32| {
-        let mark = |index: u8| {
-            let left = 50.0 + f32::from(index) * distance;
-            Placed { left, right: left + 1.5, ..block(Look::ReplyUsed, 0.0, 0.0) }
-        };
-        painted(&of_blocks((0..10).map(mark).collect()), dark(), &no_labels).0
+fn messages_pass_behind_the_roles_and_only_a_lost_one_is_red() {
+    let paint = |fate| {
+        let arrows = vec![arrow(fate, (100.5, 0.0), (100.5, 150.5))];
+        painted(&Picture { arrows, ..of_blocks(vec![block(Look::Leader, 0.0, 400.0)]) }, dark(), &no_labels).0
     };
-    // The marks are centered at y = 32.
-    let (sparse, dense) = (marks(20.0), marks(4.0));
-    assert_eq!(pixel(&sparse, 50, 35), dark().point(Look::ReplyUsed));
-    assert_eq!(pixel(&sparse, 60, 32), dark().background(), "nothing between them");
-    assert_eq!(pixel(&dense, 60, 35), dark().background(), "the strip is thin");
-    let strip: Vec<Color32> = (52..85).map(|x| pixel(&dense, x, 32)).collect();
-    assert!(strip.iter().all(|color| *color != dark().background()), "it has no gaps: {strip:?}");
-    assert!(!strip.contains(&dark().point(Look::ReplyUsed)), "it is paler than a mark");
-}
-
-#[test]
-fn messages_pass_behind_the_roles_and_a_lost_one_lies_above_the_others() {
-    let role = block(Look::Leader, 0.0, 400.0);
-    let upright = |x: f32| arrow(Fate::Arrived, (x, 0.0), (x, 200.0));
-    let mut arrows: Vec<Arrow> = (0..390).map(|x| upright(x as f32 + 0.5)).collect();
-    let few = Picture { arrows: vec![upright(100.5)], ..of_blocks(vec![role]) };
-    let (image, _) = painted(&few, dark(), &no_labels);
-    assert_eq!(pixel(&image, 100, 32), dark().term(2));
-    assert!([5, 100].iter().all(|y| pixel(&image, 100, *y) != dark().background()), "it is seen on both sides");
-    arrows.push(arrow(Fate::Dropped, (200.5, 10.0), (200.5, 150.0)));
-    let many = Picture { arrows, ..of_blocks(vec![role]) };
-    let (image, _) = painted(&many, dark(), &no_labels);
-    assert_eq!(pixel(&image, 100, 32), dark().term(2));
-    let (lost, red) = (pixel(&image, 200, 100), dark().fate(Fate::Dropped));
-    let off = [lost.r().abs_diff(red.r()), lost.g().abs_diff(red.g()), lost.b().abs_diff(red.b())];
-    assert!(off.iter().all(|off| *off < 30), "{lost:?} is not {red:?}");
-    assert_ne!(pixel(&image, 100, 100), dark().background(), "the others are visible beside the role");
-}
-
-#[test]
-fn many_lost_messages_do_not_hide_the_roles() {
-    let role = block(Look::Leader, 0.0, 400.0);
-    let lost = |x: f32| arrow(Fate::Dropped, (x, 0.0), (x, 200.0));
-    let arrows = (0..390).map(|x| lost(x as f32 + 0.5)).collect();
-    let (image, _) = painted(&Picture { arrows, ..of_blocks(vec![role]) }, dark(), &no_labels);
-    assert!((20..380).all(|x| pixel(&image, x, 32) == dark().term(2)), "the role is seen");
-    assert_ne!(pixel(&image, 100, 100), dark().background(), "the lost messages are visible beside the role");
-}
-
-#[test]
-fn merged_arrows_show_counts_only_where_they_cover_nothing() {
-    let bundle = |index: u8, count| {
-        let x = f32::from(index) * 40.0 + 20.0;
-        Arrow { piece: folded(count), ..arrow(Fate::Arrived, (x, 60.0), (x, 160.0)) }
-    };
-    let shapes = |count, blocks: Vec<Placed>| {
-        let arrows = (0..9).map(|index| bundle(index, count)).collect();
-        painted(&Picture { arrows, ..of_blocks(blocks) }, dark(), &no_labels).1
-    };
-    assert_eq!(shapes(7, Vec::new()), shapes(1, Vec::new()) + 2 * 9, "each has a background and a number");
-    let over_the_middle = || vec![Placed { top: 100.0, bottom: 120.0, ..block(Look::Held, 0.0, 400.0) }];
-    assert_eq!(shapes(7, over_the_middle()), shapes(1, over_the_middle()));
+    for fate in Fate::ALL {
+        let image = paint(fate);
+        assert_eq!(pixel(&image, 100, 32), dark().fill(Look::Leader).color);
+        assert!([5, 100].iter().all(|y| pixel(&image, 100, *y) != dark().background()), "it is seen on both sides");
+        assert_eq!(has(&image, dark().loss()), fate == Fate::Dropped);
+    }
 }
 
 #[test]
@@ -273,7 +171,7 @@ fn unrelated_lanes_are_dimmed_and_cited_blocks_framed() {
     let focus = Focus { lanes: [0].into(), blocks: [0].into(), ..Focus::default() };
     let selected = Picture { focus, ..plain.clone() };
     let (before, after) = (painted(&plain, dark(), &no_labels).0, painted(&selected, dark(), &no_labels).0);
-    let held = dark().fill(Look::Held, 2, 1).color;
+    let held = dark().fill(Look::Held).color;
     assert_eq!([pixel(&before, 200, 32), pixel(&before, 200, 112)], [held, held]);
     assert_eq!(pixel(&after, 200, 32), held);
     let back = pixel(&after, 200, 112);
@@ -315,25 +213,11 @@ fn data_race_link_has_no_arrowhead() {
 }
 
 #[test]
-fn arrow_end_mark_depends_on_the_worst_outcome() {
-    let shapes = |fate, arrived, count| {
-        let arrow = Arrow { piece: folded(count), arrived, ..arrow(fate, (100.0, 100.0), (130.0, 100.0)) };
-        painted(&Picture { arrows: vec![arrow], ..Picture::default() }, dark(), &no_labels).1
-    };
-    let bare = shapes(Fate::Arrived, false, 1);
-    assert_eq!(shapes(Fate::Arrived, true, 1), bare + 1, "a head");
-    assert_eq!(shapes(Fate::NotTaken, false, 1), bare + 1, "a bar");
-    assert_eq!(shapes(Fate::Dropped, false, 1), bare + 4, "a cross and its ground");
-    assert_eq!(shapes(Fate::Dropped, true, 9), bare + 4, "one of nine was lost");
-    assert_eq!(shapes(Fate::Arrived, true, 9), bare + 1, "all of them arrived");
-}
-
-#[test]
 fn missing_events_are_hatched_translucently_over_blocks() {
     let hatch = Hatch { missing: 0, count: 1, is_faint: false, rect: [50.0, 20.0, 100.0, 44.0] };
     let shown = Picture { hatches: vec![hatch], ..of_blocks(vec![block(Look::Leader, 0.0, 200.0)]) };
     let (image, _) = painted(&shown, dark(), &no_labels);
-    let term = dark().term(2);
+    let term = dark().fill(Look::Leader).color;
     let row = |from: u32| -> Vec<Color32> { (from..from + 40).map(|x| pixel(&image, x, 32)).collect() };
     assert!(row(120).iter().all(|color| *color == term));
     assert!(row(55).contains(&term) && row(55).iter().any(|color| *color != term), "{:?}", row(55));
@@ -371,14 +255,6 @@ fn narrow_last_role_is_labeled_to_its_right() {
     assert_eq!(shapes(vec![block(Look::WaitsForLock, 198.0, 200.0)]), 0, "waits get no label beside them");
 }
 
-#[test]
-fn lost_messages_are_not_as_red_as_findings() {
-    for palette in [Palette::new(true), Palette::new(false)] {
-        let (lost, error) = (palette.fate(Fate::Dropped), palette.severity(Severity::Error));
-        assert!(lost.b() > lost.r() && error.r() > error.b(), "{lost:?} {error:?}");
-    }
-}
-
 /// For each text of the picture: its lowest contrast against the pixels that are painted under it.
 fn contrasts(context: &Context, raster: &mut Raster, shown: &Picture, palette: Palette) -> Vec<f32> {
     let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(80.0, 64.0));
@@ -405,27 +281,27 @@ fn text_on_bands_has_enough_contrast_when_dimmed_shaded_and_crossed() {
     use Look::*;
     let (context, mut raster) = (Context::default(), Raster::default());
     let roles = [Leader, Candidate, PreCandidate, Follower, Learner, OtherRole];
-    let roles = roles.into_iter().flat_map(|look| (0..=8).map(move |term| (look, term)));
+
     let others = [Down, Alive, WaitsForLock, WaitsForReply, Held, HeldContended, HeldByTwo, Queue, Phase, Fault];
     let shade = |right, coverage| {
         let rect = [0.0, 18.0, right, 64.0];
         vec![Shade { kind: OutageKind::Disconnected, events: (EventId(0), None), count: 1, coverage, rect }]
     };
-    for (look, term) in roles.chain(others.map(|look| (look, 0))) {
-        // The narrow shade ends under the label. The wide ones have a label of their own.
-        for (shades, texts) in [(Vec::new(), 1), (shade(20.0, 1.0), 1), (shade(80.0, 1.0), 2), (shade(80.0, 0.4), 2)] {
+    for look in roles.into_iter().chain(others) {
+        // The narrow shade ends under the label.
+        for shades in [Vec::new(), shade(20.0, 1.0), shade(80.0, 1.0), shade(80.0, 0.4)] {
             for (is_dark, is_dimmed) in [(true, true), (true, false), (false, true), (false, false)] {
                 let shown = Picture {
                     rows: vec![Row { of: RowOf::Lane(0), top: 18.0, height: 46.0 }],
                     focus: Focus { lanes: [u32::from(is_dimmed)].into(), ..Focus::default() },
                     arrows: vec![arrow(Fate::StaleTerm, (30.0, 0.0), (40.0, 63.0))],
                     shades: shades.clone(),
-                    ..of_blocks(vec![Placed { term, ..block(look, 0.0, 80.0) }])
+                    ..of_blocks(vec![block(look, 0.0, 80.0)])
                 };
                 let found = contrasts(&context, &mut raster, &shown, Palette::new(is_dark));
                 assert!(
-                    found.len() == texts && found.iter().all(|contrast| *contrast >= 4.5),
-                    "{look:?}, term {term}, dark {is_dark}, dimmed {is_dimmed}, {shades:?}: {found:?}"
+                    found.len() == 1 && found.iter().all(|contrast| *contrast >= 4.5),
+                    "{look:?},  dark {is_dark}, dimmed {is_dimmed}, {shades:?}: {found:?}"
                 );
             }
         }
@@ -438,34 +314,12 @@ fn the_label_of_a_role_avoids_marks() {
     let shown = Picture {
         blocks: vec![block(Look::Leader, 0.0, 400.0)],
         markers: vec![Marker { event: EventId(0), number: None, severity: Severity::Error, at, disc: at }],
-        arrows: vec![arrow(Fate::Dropped, (70.0, 32.0), (84.0, 52.0))],
+
         ..Picture::default()
     };
     let [with, without] = ["leader · term 2", ""].map(|label| painted(&shown, dark(), &|_| vec![label.into()]).0);
     let start = (0..SIZE.0).find(|x| pixel(&with, *x, 32) != pixel(&without, *x, 32));
-    assert!(start > Some(84), "{start:?}");
-}
-
-#[test]
-fn messages_have_a_contrast_of_three_to_one_among_many_and_beside_a_finding() {
-    let heading = |top| Row { of: RowOf::Group(0), top, height: 20.0 };
-    for palette in [Palette::new(true), Palette::new(false)] {
-        for fate in [Fate::Arrived, Fate::StaleTerm, Fate::Late] {
-            for (others, has_finding) in [(0, false), (0, true), (110, false), (500, false), (500, true)] {
-                let mut arrows = vec![arrow(fate, (300.5, 10.0), (300.5, 190.0)); others];
-                arrows.push(arrow(fate, (100.5, 10.0), (100.5, 190.0)));
-                let lanes = if has_finding { [7].into() } else { Default::default() };
-                let rows = vec![heading(0.0), heading(90.0), heading(180.0)];
-                let shown = Picture { arrows, rows, focus: Focus { lanes, ..Focus::default() }, ..Picture::default() };
-                let (image, _) = painted(&shown, palette, &no_labels);
-                // Between two collapsed peers, and on the heading of a third.
-                for y in [50, 100] {
-                    let got = contrast(pixel(&image, 100, y), pixel(&image, 50, y));
-                    assert!(got >= 3.0, "{palette:?} {fate:?}, {others} others, finding {has_finding}, y {y}: {got}");
-                }
-            }
-        }
-    }
+    assert!(start > Some(34), "{start:?}");
 }
 
 #[test]
@@ -474,17 +328,29 @@ fn a_call_has_its_name_only_where_that_covers_nothing() {
         let shown = Picture { arrows, ..of_blocks(blocks) };
         let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(400.0, 200.0));
         let mut output = Context::default().run_ui(RawInput::default(), |ui| {
-            let extras = Extras { names: &|_| Some("RequestVote".into()), ..Extras::NONE };
+            let extras = Extras { names: &|arrow| (!arrow.leg.is_reply).then(|| "RequestVote".into()), ..Extras::NONE };
             picture(&ui.painter_at(rect), &shown, dark(), &no_labels, extras, &|| ());
         });
         output.textures_delta.clear();
         output.shapes.iter().filter(|it| matches!(it.shape, Shape::Text(_))).count()
     };
     let call = |x: f32| arrow(Fate::Arrived, (x, 20.0), (x, 180.0));
-    let reply = |x: f32| Arrow { is_reply: true, ..call(x) };
+    let reply = |x: f32| Arrow { leg: Leg { is_reply: true, ..call(x).leg }, ..call(x) };
     assert_eq!(names(vec![call(200.0), reply(205.0)], Vec::new()), 1);
     assert_eq!(names(vec![Arrow { to: (350.0, 60.0), ..call(50.0) }], Vec::new()), 1, "a slanted call");
     assert_eq!(names(vec![reply(180.0), call(200.0), reply(220.0)], Vec::new()), 0, "between other arrows");
     let wall = Placed { top: 0.0, bottom: 200.0, ..block(Look::Held, 0.0, 400.0) };
     assert_eq!(names(vec![call(200.0)], vec![wall]), 0, "on a block");
+}
+
+#[test]
+fn a_candidate_that_is_cut_off_keeps_its_outline() {
+    let rect = [0.0, 17.0, 400.0, 44.0];
+    let shades =
+        vec![Shade { kind: OutageKind::Disconnected, events: (EventId(0), None), count: 1, coverage: 1.0, rect }];
+    let (image, _) =
+        painted(&Picture { shades, ..of_blocks(vec![block(Look::Candidate, 10.0, 100.0)]) }, dark(), &no_labels);
+    let fill = dark().fill(Look::Candidate);
+    assert_eq!(Some(pixel(&image, 50, 43)), fill.outline);
+    assert_ne!(pixel(&image, 50, 32), fill.color);
 }

@@ -1,178 +1,196 @@
-//! Computes the screen positions of the message arrows in one frame of the timeline. Messages that are too close
-//! together are merged, and those that never arrived or end on a hidden lane become short stubs.
+//! Chooses the messages that one frame of the timeline draws as arrows, and computes their screen positions.
+//!
+//! The messages of the selection always get one, and the others once few are in view. An arrow is one message, and each
+//! of its ends lies at the time of its event. One that never arrived has only one time, and so is vertical.
 
-use peerscope_trace::model::{Dense, EventId, PeerId};
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 
-use super::kept::Folded;
-use super::share::Source;
-use super::{Arrow, Cut, MOST_ARROWS, View};
-use crate::data::fold::{Grain, Piece};
-use crate::data::scene::{Fate, Route};
+use peerscope_trace::model::{EventId, PeerId};
 
-/// Legs that are shorter than this many points, and start that close together, are merged.
-const SMALLEST: f32 = 4.0;
-/// The horizontal and vertical length of the stub for a message that never arrived, in points.
-const STUB: (f32, f32) = (14.0, 20.0);
-/// The horizontal and vertical length of the stub for a message with one end on a hidden lane.
-const CUT: (f32, f32) = (9.0, 14.0);
+use super::{Emphasis, View};
+use crate::data::fold::Grain;
+use crate::data::scene::{Leg, Route};
 
-/// A piece with the data of its arrow that does not depend on the view, and so can be cached.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Resolved {
-    piece: Piece,
-    /// The send event and, if it arrived, the receive event, each with its index in
-    /// [`crate::data::scene::Scene::lanes`].
-    from: (EventId, usize),
-    to: Option<(EventId, usize)>,
-    fate: Fate,
-    is_reply: bool,
+/// All messages in view get an arrow if there are at least this many points of width for each.
+const ROOM: f32 = 18.0;
+/// How many messages are examined for each that may get an arrow. The others are hidden or filtered out.
+const EXAMINED: usize = 16;
+/// The distance between the end of a message that never arrived and the row of the callee, in points.
+const SHORT_OF: f32 = 9.0;
+/// The length of a stub, in points.
+const STUB: f32 = 16.0;
+
+/// Why a message is drawn. The first reason that applies counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reason {
+    /// A witness of the selected finding sent or received it.
+    Witness,
+    /// It belongs to the selected event.
+    Selected,
+    /// A witness of the finding's first effect sent or received it.
+    Effect,
+    /// Few messages are in view.
+    InView,
 }
 
-/// Computes the arrows of the messages that are at least partly visible.
-pub(super) fn place(view: &View<'_>, kept: &mut Folded<Resolved>) -> Vec<Arrow> {
-    let routes: Vec<(usize, &Route)> =
-        view.routes.iter().copied().filter(|(_, route)| may_be_seen(view, route)).collect();
-    let grain = Grain::steady(view.viewport.scale.ns(SMALLEST));
-    let resolve = |index: usize, piece| resolved(view, routes[index].1, piece);
-    let sources = sources(view, &routes);
-    let mut arrows = Vec::new();
-    for (&(number, route), pieces) in
-        routes.iter().zip(kept.of(&sources, (view.visible(), grain, MOST_ARROWS), resolve))
-    {
-        let seen = pieces.iter().filter(|resolved| resolved.piece.touches(view.visible()));
-        arrows.extend(seen.filter_map(|resolved| arrow(view, number, route, *resolved)));
+/// A message, with its screen position.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Arrow {
+    /// Its route in [`crate::data::scene::Scene::routes`], and its index among the route's legs.
+    pub id: (usize, usize),
+    /// The message.
+    pub leg: Leg,
+    /// Why it is drawn.
+    pub reason: Reason,
+    /// Where it was sent.
+    pub from: (f32, f32),
+    /// Where it arrived. If it never did, a point on the way to the recipient.
+    pub to: (f32, f32),
+    /// The end that is on a hidden lane, if any. Only a stub at the other end is then drawn.
+    pub cut: Option<Cut>,
+}
+
+/// The end of a message that is on a hidden lane.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Cut {
+    /// The event at the hidden end.
+    pub event: EventId,
+    /// Whether the hidden end is the sender's rather than the receiver's.
+    pub is_sender: bool,
+}
+
+/// The messages of the last frame's selection. Finding them takes a search in every route.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Chosen {
+    events: Vec<(Reason, EventId)>,
+    legs: BTreeMap<(usize, usize), Reason>,
+}
+
+impl Chosen {
+    fn update(&mut self, view: &View<'_>, emphasis: Emphasis<'_>) {
+        let lists = [
+            (Reason::Witness, emphasis.witnesses),
+            (Reason::Selected, emphasis.exchange),
+            (Reason::Effect, emphasis.effects),
+        ];
+        let events = lists.into_iter().flat_map(|(reason, events)| events.iter().map(move |event| (reason, *event)));
+        if events.clone().eq(self.events.iter().copied()) {
+            return;
+        }
+        *self = Chosen { events: events.collect(), legs: BTreeMap::new() };
+        for (reason, event) in &self.events {
+            if !view.trace.event(*event).kind().is_some_and(|kind| matches!(kind.topic(), "rpc" | "msg" | "chan")) {
+                continue;
+            }
+            for (number, route) in view.scene.routes.iter().enumerate() {
+                for index in route.legs.sent_by(*event).chain(route.legs.received_by(*event)) {
+                    self.legs.entry((number, index)).or_insert(*reason);
+                }
+            }
+        }
+    }
+}
+
+/// Computes the arrows that are at least partly visible, with those of the selection first.
+pub(super) fn place(view: &View<'_>, emphasis: Emphasis<'_>, chosen: &mut Chosen) -> Vec<Arrow> {
+    chosen.update(view, emphasis);
+    let mut arrows = Vec::from_iter(chosen.legs.iter().filter_map(|(id, reason)| arrow(view, *id, *reason)));
+    if !emphasis.is_election || arrows.iter().all(|arrow| arrow.reason != Reason::Selected) {
+        let others = few_in_view(view).into_iter().flatten();
+        arrows.extend(others.filter(|arrow| !chosen.legs.contains_key(&arrow.id)));
     }
     arrows
 }
 
-/// Wraps each route as a source for the level-of-detail cache.
-pub(super) fn sources<'a>(view: &View<'a>, routes: &[(usize, &'a Route)]) -> Vec<Source<'a>> {
-    let times = view.times;
-    let source = |&(number, route): &(usize, &'a Route)| Source {
-        id: (number as u32, 0),
-        fold: &route.fold,
-        times: Box::new(move |index| route.legs.times(times, index)),
-    };
-    routes.iter().map(source).collect()
-}
-
-/// The vertical position of a peer.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Whereabouts {
-    /// The peer is unknown, or has no lanes.
-    Unknown,
-    /// All its lanes are hidden. It would be at this screen y coordinate.
-    Hidden(f32),
-    /// Upper and lower edge of its first row, and the lower edge of its last, on the screen.
-    Rows((f32, f32), f32),
-}
-
-/// Computes each peer's position once per frame, because every pair of peers may have a route and a peer may have
-/// thousands of lanes.
-pub(super) fn peers(view: &View<'_>) -> Vec<Whereabouts> {
-    let mut peers = vec![Whereabouts::Unknown; view.trace.peers().len()];
-    for (place, group) in view.scene.groups.iter().enumerate().filter(|(_, group)| !group.lanes.is_empty()) {
-        // Skip the groups without a peer. Their rows do not represent an unknown peer.
-        let Some(peer) = group.peer.and_then(|peer| peers.get_mut(peer.index())) else { continue };
-        *peer = match view.layout.rows_of_group(place, &group.lanes) {
-            Some((first, last)) => {
-                let (top, bottom) = (view.on_screen(first.top), last.top + f64::from(last.height));
-                Whereabouts::Rows((top, top + first.height), view.on_screen(bottom))
+/// The arrows of the messages with an end in view, or `None` if they are too many.
+fn few_in_view(view: &View<'_>) -> Option<Vec<Arrow>> {
+    let most = (view.viewport.scale.width / ROOM) as usize;
+    let mut arrows = Vec::new();
+    let mut examined = 0;
+    for (number, route) in view.scene.routes.iter().enumerate() {
+        let times = |index| route.legs.times(view.times, index);
+        let walk = route.fold.try_pieces(view.visible(), Grain::new(1), times, |piece| {
+            for index in piece.first as usize..(piece.first + piece.count) as usize {
+                let (sent, arrived) = times(index);
+                let has_end_in_view = view.visible().contains(sent) || view.visible().contains(arrived);
+                if has_end_in_view && route.legs.get(index).is_some_and(|leg| view.scene.keeps_leg(leg)) {
+                    arrows.extend(arrow(view, (number, index), Reason::InView));
+                }
+                examined += 1;
+                if arrows.len() > most || examined > EXAMINED * most {
+                    return ControlFlow::Break(());
+                }
             }
-            None => view.gap_of(group.lanes.start).map_or(Whereabouts::Unknown, Whereabouts::Hidden),
-        };
+            ControlFlow::Continue(())
+        });
+        walk.continue_value()?;
     }
-    peers
+    Some(arrows)
 }
 
-pub(super) fn whereabouts(view: &View<'_>, peer: Option<PeerId>) -> Whereabouts {
-    peer.and_then(|peer| view.peers.get(peer.index()).copied()).unwrap_or(Whereabouts::Unknown)
-}
-
-/// Whether an arrow or stub of the route can be in the strip. This is assumed if either peer is unknown.
-pub(super) fn may_be_seen(view: &View<'_>, route: &Route) -> bool {
-    use Whereabouts::{Hidden, Rows, Unknown};
-    if route.from.or(route.to).is_some_and(|peer| view.layout.excludes(view.trace.peers().scope(peer).test)) {
-        return false;
+fn arrow(view: &View<'_>, id: (usize, usize), reason: Reason) -> Option<Arrow> {
+    let route = &view.scene.routes[id.0];
+    let leg = route.legs.get(id.1)?;
+    let (sent, arrived) = route.legs.times(view.times, id.1);
+    if arrived < view.visible().begin || sent >= view.visible().end {
+        return None;
     }
-    let (top, bottom) = view.strip();
-    match (whereabouts(view, route.from), whereabouts(view, route.to)) {
-        (Unknown, _) | (_, Unknown) => true,
-        (Hidden(_), Hidden(_)) => false,
-        (Hidden(_), Rows((first, _), last)) | (Rows((first, _), last), Hidden(_)) => last >= top && first <= bottom,
-        (Rows((from, _), from_end), Rows((to, _), to_end)) => {
-            !((from_end < top && to_end < top) || (from > bottom && to > bottom))
+    let [sent, arrived] = [sent, arrived].map(|at| view.viewport.scale.x(at));
+    let sender = view.scene.lane_of(view.trace, leg.from)?;
+    let (from, to, cut) = match leg.to {
+        None => {
+            let (from, to) = undelivered(view, route, leg, sender)?;
+            ((sent, from), (sent, to), None)
         }
-    }
-}
-
-fn resolved(view: &View<'_>, route: &Route, piece: Piece) -> Option<Resolved> {
-    let (first, longest) = (route.legs.get(piece.first as usize)?, route.legs.get(piece.longest as usize)?);
-    // Merged legs are drawn as the first one, or as the longest if the first never arrived.
-    let leg = if first.to.is_some() { first } else { longest };
-    let end = |event: EventId| Some((event, view.scene.lane_of(view.trace, event)?));
-    let to = match leg.to {
-        Some(to) => Some(end(to)?),
-        None => None,
+        Some(receipt) => {
+            let receiver = view.scene.lane_of(view.trace, receipt)?;
+            let here = height_of(view, sender)?;
+            let there = height_of(view, receiver)?;
+            match (view.anchor_of(sender, there), view.anchor_of(receiver, here)) {
+                (Some(from), Some(to)) => ((sent, from), (arrived, to), None),
+                (Some(from), None) => {
+                    ((sent, from), (sent, towards(from, there, STUB)), Some(Cut { event: receipt, is_sender: false }))
+                }
+                (None, Some(to)) => {
+                    ((arrived, towards(to, here, STUB)), (arrived, to), Some(Cut { event: leg.from, is_sender: true }))
+                }
+                (None, None) => return None,
+            }
+        }
     };
-    let fate = [first.fate, longest.fate].into_iter().max().unwrap_or(first.fate).max(Fate::of_grade(piece.grade));
-    Some(Resolved { piece, from: end(leg.from)?, to, fate, is_reply: longest.is_reply })
+    let ((top, bottom), (left, right)) = (view.strip(), view.viewport.scale.edges());
+    let crosses_rows = from.1.max(to.1) >= top && from.1.min(to.1) <= bottom;
+    let crosses_times = to.0 >= left && from.0 <= right;
+    let [from, to] = [from, to].map(|(x, y)| (x, y.clamp(top, bottom)));
+    (crosses_rows && crosses_times).then_some(Arrow { id, leg, reason, from, to, cut })
 }
 
-fn arrow(view: &View<'_>, number: usize, route: &Route, resolved: Resolved) -> Option<Arrow> {
-    let Resolved { piece, fate, is_reply, .. } = resolved;
-    let (top, bottom) = view.strip();
-    let scale = view.viewport.scale;
-    let is_out = |y: f32| if y < top { -1 } else { i32::from(y > bottom) };
-    // The y coordinate of a lane, or of the place where it would be.
-    let place = |lane: usize| view.middle_of(lane).or_else(|| view.gap_of(lane));
-    let sender = place(resolved.from.1)?;
-    let receiver = match resolved.to {
-        Some((_, lane)) => place(lane)?,
-        None => stub(view, route, (0.0, sender)).1,
+/// The y coordinates of the ends of a message that never arrived. It ends next to the callee, which tells the calls of
+/// one caller apart.
+fn undelivered(view: &View<'_>, route: &Route, leg: Leg, sender: usize) -> Option<(f32, f32)> {
+    let here = view.middle_of(sender)?;
+    let receiver = first_lane(view, route.to).filter(|_| route.to != route.from);
+    let there = receiver.and_then(|lane| height_of(view, lane)).unwrap_or(here + STUB);
+    let from = view.anchor_of(sender, there)?;
+    let to = match receiver.and_then(|lane| view.anchor_of(lane, here)) {
+        _ if leg.is_reply => towards(from, there, SHORT_OF),
+        Some(edge) => towards(edge, here, SHORT_OF),
+        None => towards(from, there, STUB),
     };
-    let from = view.anchor_of(resolved.from.1, receiver);
-    let to = resolved.to.map(|(_, lane)| view.anchor_of(lane, sender));
-    let (begin, end, cut) = match (from, to) {
-        (Some(from), Some(Some(to))) if is_out(from) == 0 || is_out(from) != is_out(to) => {
-            ((scale.x(piece.begin), from.clamp(top, bottom)), (scale.x(piece.end), to.clamp(top, bottom)), None)
-        }
-        (Some(from), None) if is_out(from) == 0 => {
-            let begin = (scale.x(piece.begin), from);
-            (begin, stub(view, route, begin), None)
-        }
-        (Some(from), Some(None)) if is_out(from) == 0 => {
-            let begin = (scale.x(piece.begin), from);
-            let (event, lane) = resolved.to?;
-            (begin, aside(view, (begin, resolved.from.1), lane, 1.0)?, Some(Cut { event, is_sender: false }))
-        }
-        (None, Some(Some(to))) if is_out(to) == 0 => {
-            let end = (scale.x(piece.end), to);
-            let (event, lane) = resolved.from;
-            (aside(view, (end, resolved.to?.1), lane, -1.0)?, end, Some(Cut { event, is_sender: true }))
-        }
-        _ => return None,
-    };
-    let arrived = resolved.to.is_some();
-    Some(Arrow { route: number as u32, piece, fate, is_reply, from: begin, to: end, arrived, others: 0, cut })
+    Some((from, to))
 }
 
-/// The end of the stub for a message that never arrived, which points towards the recipient.
-fn stub(view: &View<'_>, route: &Route, (x, y): (f32, f32)) -> (f32, f32) {
-    match whereabouts(view, route.to) {
-        Whereabouts::Rows((there, _), _) | Whereabouts::Hidden(there) if route.to != route.from => {
-            (x + STUB.0, if there < y { y - STUB.1 } else { y + STUB.1 })
-        }
-        _ => (x + STUB.0 + 10.0, y),
-    }
+fn first_lane(view: &View<'_>, peer: Option<PeerId>) -> Option<usize> {
+    let of_group = || Some(view.scene.groups.iter().find(|group| group.peer == peer)?.lanes.start);
+    view.scene.lane_of_role(peer?).or_else(of_group)
 }
 
-/// The end of the stub from the visible end `seen`, on the lane `own`, towards the lane `hidden`. `later` is 1 to point right and -1 to
-/// point left. Returns `None` if `seen` is outside the visible time range.
-fn aside(view: &View<'_>, (seen, own): ((f32, f32), usize), hidden: usize, later: f32) -> Option<(f32, f32)> {
-    let (left, right) = view.viewport.scale.edges();
-    let there = view.gap_of(hidden).filter(|_| left <= seen.0 && seen.0 <= right)?;
-    // It must leave a tall row, whose blocks would leave no room for its label.
-    let length = CUT.1.max(view.layout.row_of_lane(own)?.height / 2.0 + CUT.0);
-    Some((seen.0 + later * CUT.0, if there < seen.1 { seen.1 - length } else { seen.1 + length }))
+/// The y coordinate of a lane, or of the place where it would be.
+fn height_of(view: &View<'_>, lane: usize) -> Option<f32> {
+    view.middle_of(lane).or_else(|| view.gap_of(lane))
+}
+
+fn towards(start: f32, goal: f32, length: f32) -> f32 {
+    if goal < start { start - length } else { start + length }
 }

@@ -2,11 +2,11 @@
 //! For each, it computes where the arrow leaves the view and which event it leads to, so that the UI can put a link
 //! there.
 
-use super::{Arrow, Exit, Focus, View};
+use super::{Arrow, Exit, Focus, Reason, View};
 use crate::data::scene::Fate;
 
 /// The maximum number of exits at the edges, and their minimum vertical distance in points.
-const MOST: usize = 8;
+const MOST: usize = 4;
 const APART: f32 = 16.0;
 /// The maximum number of exits to hidden lanes, and their minimum horizontal distance in points.
 const MOST_CUT: usize = 20;
@@ -15,15 +15,13 @@ const APART_CUT: f32 = 70.0;
 /// Finds where arrows leave the view, omitting exits that would overlap. The selected finding's messages have priority,
 /// then failed ones, and then the rest from top to bottom.
 pub(super) fn exits(view: &View<'_>, arrows: &[Arrow], focus: &Focus) -> Vec<Exit> {
-    // While a finding is selected, unrelated messages that arrived get no label.
-    let is_labeled = |place: usize, arrow: &Arrow| {
-        focus.lanes.is_empty() || focus.arrows.contains(&place) || arrow.fate != Fate::Arrived
-    };
-    let labeled = arrows.iter().enumerate().filter(|(place, arrow)| is_labeled(*place, arrow));
+    // Many arrows may leave at the edges, and only those of the selection get a label there.
+    let is_labeled = |arrow: &Arrow| arrow.reason != Reason::InView || (arrow.cut.is_some() && focus.lanes.is_empty());
+    let labeled = arrows.iter().enumerate().filter(|(_, arrow)| is_labeled(arrow));
     let mut found: Vec<Exit> = labeled.filter_map(|(place, arrow)| exit(view, place, arrow)).collect();
     let is_cut = |exit: &Exit| arrows[exit.arrow].cut.is_some();
     let rank =
-        |exit: &Exit| (!focus.arrows.contains(&exit.arrow), is_cut(exit), arrows[exit.arrow].fate == Fate::Arrived);
+        |exit: &Exit| (!focus.arrows.contains(&exit.arrow), is_cut(exit), arrows[exit.arrow].leg.fate == Fate::Arrived);
     found.sort_by(|one, other| rank(one).cmp(&rank(other)).then(one.at.1.total_cmp(&other.at.1)));
     let mut shown: Vec<Exit> = Vec::new();
     let mut room = [MOST, MOST_CUT];
@@ -47,10 +45,7 @@ fn exit(view: &View<'_>, place: usize, arrow: &Arrow) -> Option<Exit> {
         let at = if cut.is_sender { arrow.from } else { arrow.to };
         return Some(Exit { arrow: place, at, event: cut.event });
     }
-    if !arrow.arrived || arrow.piece.count > 1 {
-        return None;
-    }
-    let leg = view.scene.route(arrow.route)?.legs.get(arrow.piece.first as usize)?;
+    let leg = arrow.leg;
     let (left, right) = view.viewport.scale.edges();
     let is_in = |(x, _): (f32, f32)| left <= x && x <= right;
     let (inside, outside, event) = match (is_in(arrow.from), is_in(arrow.to)) {

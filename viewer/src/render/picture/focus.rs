@@ -6,14 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use peerscope_trace::model::{Event, EventId, VariableId};
 use peerscope_trace::vocabulary::Kind;
 
-use super::{Arrow, Emphasis, Placed, View};
+use super::{Arrow, Emphasis, Placed, Reason, View};
 use crate::data::words::names::variable_of;
 use crate::render::layout::RowOf;
 
 /// The maximum number of witnesses that are highlighted. More could not be distinguished anyway.
 pub(super) const MOST: usize = 500;
-/// In an arrow that merges more messages than this, receipts are not matched against witnesses.
-const MOST_RECEIVED: usize = 64;
 
 /// The parts of a picture that belong to the selected finding. All other lanes are dimmed.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -27,9 +25,7 @@ pub struct Focus {
     pub arrows: BTreeSet<usize>,
     /// The links from waiting witnesses to what they wait for.
     pub links: Vec<Link>,
-    /// Like `arrows`, for the witnesses of the finding's first effect.
-    pub effects: BTreeSet<usize>,
-    /// The links of those witnesses.
+    /// The links of the witnesses of the finding's first effect.
     pub effect_links: Vec<Link>,
     /// The links between consecutive witnesses of different tasks that access one variable: the two sides of a data
     /// race.
@@ -55,16 +51,16 @@ impl Focus {
         if emphasis.witnesses.is_empty() {
             return Focus::default();
         }
-        let first = |events: &[EventId]| events.iter().take(MOST).copied().collect::<BTreeSet<EventId>>();
-        let (witnesses, effects) = (first(emphasis.witnesses), first(emphasis.effects));
+        let witnesses = BTreeSet::from_iter(emphasis.witnesses.iter().take(MOST).copied());
+        let messages = |reason: Reason| (0..arrows.len()).filter(|place| arrows[*place].reason == reason).collect();
         let links =
             |pairs: &[(EventId, EventId)]| pairs.iter().filter_map(|(from, to)| link(view, *from, *to)).collect();
         Focus {
             lanes: lanes(view, emphasis),
             blocks: (0..blocks.len()).filter(|place| is_begun(view, &blocks[*place], &witnesses)).collect(),
-            arrows: messages(view, arrows, &witnesses),
+            arrows: messages(Reason::Witness),
             links: links(emphasis.links),
-            effects: messages(view, arrows, &effects),
+
             effect_links: links(emphasis.effect_links),
             races: links(&races(view, &witnesses)),
         }
@@ -103,31 +99,10 @@ fn races(view: &View<'_>, witnesses: &BTreeSet<EventId>) -> Vec<(EventId, EventI
 
 fn is_begun(view: &View<'_>, block: &Placed, witnesses: &BTreeSet<EventId>) -> bool {
     let track = || view.scene.lanes.get(block.lane as usize)?.tracks.get(usize::from(block.track));
-    // Only cited blocks are marked. Merged runs are skipped, because the cited block cannot be seen in them.
-    block.piece.worst.is_some()
-        && !block.look.is_level()
-        && block.piece.count == 1
+    //  Merged runs are skipped, because the cited block cannot be seen in them.
+    block.piece.count == 1
         && block.piece.begin < block.piece.end
         && track().is_some_and(|track| witnesses.contains(&track.block(block.piece.longest as usize).begin))
-}
-
-/// The arrows that witnesses sent or received. The search starts from the witnesses, because one arrow can merge a
-/// hundred thousand messages.
-fn messages(view: &View<'_>, arrows: &[Arrow], witnesses: &BTreeSet<EventId>) -> BTreeSet<usize> {
-    let mut sent: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
-    let mut is_theirs = |arrow: &Arrow| {
-        let legs = view.scene.route(arrow.route).map(|route| &route.legs);
-        let Some(legs) = legs.filter(|_| arrow.piece.worst.is_some()) else { return false };
-        let sent = sent
-            .entry(arrow.route)
-            .or_insert_with(|| witnesses.iter().flat_map(|witness| legs.sent_by(*witness)).collect());
-        let (first, count) = (arrow.piece.first as usize, arrow.piece.count as usize);
-        let next = sent.get(sent.partition_point(|leg| *leg < first));
-        next.is_some_and(|leg| *leg < first + count)
-            || count <= MOST_RECEIVED
-                && legs.within(first..first + count).any(|leg| leg.to.is_some_and(|to| witnesses.contains(&to)))
-    };
-    (0..arrows.len()).filter(|place| is_theirs(&arrows[*place])).collect()
 }
 
 fn link(view: &View<'_>, from: EventId, to: EventId) -> Option<Link> {
@@ -137,7 +112,9 @@ fn link(view: &View<'_>, from: EventId, to: EventId) -> Option<Link> {
         Some((x, view.middle_of(view.scene.lane_of(view.trace, event)?)?))
     };
     let ((from_x, from_y), (to_x, to_y)) = (at(from)?, at(to)?);
-    let is_seen = from_y.max(to_y) >= top && from_y.min(to_y) <= bottom;
+    // From the heading of a collapsed peer, a link would run along its role. Its strip of locks names the waiter.
+    let is_collapsed = view.layout.is_collapsed(view.scene.lane_of(view.trace, from)?);
+    let is_seen = from_y.max(to_y) >= top && from_y.min(to_y) <= bottom && !is_collapsed;
     is_seen.then(|| Link {
         from,
         to,

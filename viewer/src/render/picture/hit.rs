@@ -1,25 +1,17 @@
 //! Hit testing for the timeline: finds the block, arrow, marker or row at a screen position, for tooltips and clicks.
 
-use super::{Arrow, Bundle, Marker, Picture, Placed, Row, TieLine};
-use crate::data::lane::Look;
+use super::{Arrow, Marker, Picture, Placed, Row, TieLine};
 
-/// The distance within which the pointer hits a line, in points.
-const NEAR_LINE: f32 = 2.0;
+/// The distance within which the pointer hits a thin block, in points.
+const NEAR: f32 = 3.0;
 
 impl Picture {
-    /// The topmost block at a position, in points.
+    /// The topmost block at a position, or else the nearest within a few points.
     pub fn block_at(&self, x: f32, y: f32) -> Option<&Placed> {
-        let has = |block: &&Placed| {
-            let is_on = match block.look {
-                // The log progress lines overlap. The applied index is hit only near its line, and the others in their
-                // filled area.
-                Look::Applied => (block.filled_to() - y).abs() <= NEAR_LINE,
-                look if look.is_level() => block.filled_to() - NEAR_LINE <= y && y <= block.bottom,
-                _ => block.top <= y && y <= block.bottom,
-            };
-            is_on && block.left <= x && x <= block.right
-        };
-        self.blocks.iter().rev().find(has)
+        let distance =
+            |block: &Placed| (block.left - x).max(x - block.right).max(block.top - y).max(y - block.bottom).max(0.0);
+        let near = self.blocks.iter().rev().filter(|block| distance(block) <= NEAR);
+        near.min_by(|one, other| distance(one).total_cmp(&distance(other)))
     }
 
     /// The arrow nearest to a position, within `tolerance` points. A role hides the arrows that pass behind it.
@@ -33,15 +25,6 @@ impl Picture {
             .map(|arrow| (arrow, distance((x, y), arrow.from, arrow.to)));
         let near = distances.filter(|(_, distance)| *distance <= tolerance);
         near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(arrow, _)| arrow)
-    }
-
-    /// The bundle whose line is nearest to a position, within `tolerance` points.
-    pub fn bundle_at(&self, x: f32, y: f32, tolerance: f32) -> Option<&Bundle> {
-        let is_behind_role = self.role_at(x, y).is_some();
-        let is_beside = |bundle: &&Bundle| !is_behind_role && bundle.y.0 <= y && y <= bundle.y.1;
-        let distances = self.bundles.iter().filter(is_beside).map(|bundle| (bundle, (bundle.x - x).abs()));
-        let near = distances.filter(|(_, distance)| *distance <= tolerance);
-        near.min_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(bundle, _)| bundle)
     }
 
     fn role_at(&self, x: f32, y: f32) -> Option<&Placed> {

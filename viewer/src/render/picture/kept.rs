@@ -1,4 +1,4 @@
-//! Caches the merged blocks and arrows of the timeline between frames, so that a small pan or zoom does not traverse
+//! Caches the merged blocks of the timeline between frames, so that a small pan or zoom does not traverse
 //! the level-of-detail trees again.
 //!
 //! The cache holds whole tiles of time with fixed boundaries, and each frame takes the visible part of them. A frame
@@ -30,9 +30,9 @@ pub struct Kept {
     pub(super) times: Vec<i64>,
     /// The labels of blocks, by lane, track and block index.
     labels: RefCell<HashMap<(u32, u16, u32), Vec<String>>>,
+    pub(super) bands: Folded<blocks::Resolved>,
     pub(super) blocks: Folded<blocks::Resolved>,
-    pub(super) arrows: Folded<arrows::Resolved>,
-    pub(super) bundles: Folded<Piece>,
+    pub(super) chosen: arrows::Chosen,
     pub(super) shades: Folded<Piece>,
 }
 
@@ -147,7 +147,7 @@ mod tests {
                     reads.set(reads.get() + 1);
                     block(index)
                 });
-                Source { id: (*id, 0), fold: &fold, times }
+                Source { id: (*id, 0), fold: &fold, times, joins: false }
             };
             let sources: Vec<_> = ids.iter().map(source).collect();
             let view = (Span::new(0, 100_000), Grain::new(64), most);

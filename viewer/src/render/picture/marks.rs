@@ -98,7 +98,7 @@ fn marks_on<'a>(view: &View<'a>, row: &Row, severity: Severity) -> &'a [(i64, Ev
     match row.of {
         RowOf::Lane(lane) => marks.on_lane(lane, severity),
         RowOf::Group(group) if view.layout.is_folded(row.of) => marks.in_group(group, severity),
-        RowOf::Group(_) => &[],
+        RowOf::Group(_) => view.layout.lane_on(row.of).map_or(&[], |band| marks.on_lane(band, severity)),
     }
 }
 

@@ -4,7 +4,7 @@
 use peerscope_trace::model::Trace;
 
 use super::Overview;
-use crate::data::fold::worse;
+
 use crate::data::scene::Scene;
 
 impl Overview {
@@ -31,7 +31,7 @@ impl Overview {
         let times = scene.times(trace);
         for mark in scene.marks.all() {
             if let Some(column) = column(times.at(mark.event).min(span.end - 1)) {
-                overview.worst[column] = worse(overview.worst[column], Some(mark.severity));
+                overview.worst[column] = overview.worst[column].into_iter().chain([mark.severity]).min();
             }
         }
         overview

@@ -41,12 +41,8 @@ impl Past {
             }
             first += blocks.len();
         }
-        let is_known = |arrow: &Arrow| {
-            let route = view.scene.route(arrow.route)?;
-            let leg = route.legs.get(arrow.piece.first as usize)?;
-            Some(past.contains(view.trace, leg.to.unwrap_or(leg.from)))
-        };
-        let known = arrows.iter().enumerate().filter(|(_, arrow)| is_known(arrow) == Some(true));
+        let is_known = |arrow: &Arrow| past.contains(view.trace, arrow.leg.to.unwrap_or(arrow.leg.from));
+        let known = arrows.iter().enumerate().filter(|(_, arrow)| is_known(arrow));
         shown.arrows = known.map(|(place, _)| place).collect();
         shown
     }
@@ -54,8 +50,8 @@ impl Past {
     /// Splits a lane's blocks, which start at the index `first`, into the parts inside and outside the causal past.
     fn lane(&mut self, view: &View<'_>, past: &past::Past, lane: &Lane, blocks: &[Placed], first: usize) {
         let number = blocks[0].lane;
-        // A test's lane is context for every event, so it is never dimmed.
-        if matches!(lane.subject, Subject::Test(_)) {
+        // These lanes are context for every event, so they are never dimmed.
+        if matches!(lane.subject, Subject::Test(_) | Subject::Leaders) {
             self.lanes.insert(number);
             return;
         }

@@ -1,4 +1,4 @@
-//! Computes the shaded areas that show when a peer was down or unreachable. Each covers the peer's heading and role row
+//! Computes the shaded areas that show when a peer was down or unreachable. Each covers the peer's role
 //! in the timeline. Outages that are too short to draw are merged.
 
 use peerscope_detect::facts::OutageKind;
@@ -8,14 +8,14 @@ use super::kept::Folded;
 use super::share::Source;
 use super::{Picture, Row, View};
 use crate::data::fold::{Grain, Piece};
-use crate::data::lane::Subject;
+use crate::data::lane::Place;
 use crate::data::scene::Scene;
-use crate::render::layout::RowOf;
+use crate::render::layout::{RowOf, extent};
 
 /// Outages narrower than this many points are merged.
-const SMALLEST: f32 = 2.0;
+const SMALLEST: f32 = 1.0;
 /// The maximum number of shades in one frame.
-const MOST: usize = 1_500;
+const MOST: usize = 8_000;
 
 /// An outage on the screen, or several that are too short to draw separately.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -47,32 +47,34 @@ impl Shade {
 impl Picture {
     /// The shade at a position, in points.
     pub fn shade_at(&self, x: f32, y: f32) -> Option<&Shade> {
-        self.shades.iter().find(|Shade { rect: [left, top, right, bottom], .. }| {
-            (*top..*bottom).contains(&y) && (*left..=*right).contains(&x)
-        })
+        self.shades_between(x, x, y).first()
+    }
+
+    /// The shades that touch a horizontal line, from left to right.
+    pub(crate) fn shades_between(&self, left: f32, right: f32, y: f32) -> &[Shade] {
+        let row = &self.shades[self.shades.partition_point(|shade| shade.rect[3] <= y)..];
+        let row = &row[..row.partition_point(|shade| shade.rect[1] <= y)];
+        let later = &row[row.partition_point(|shade| shade.rect[2] < left)..];
+        &later[..later.partition_point(|shade| shade.rect[0] <= right)]
     }
 }
 
 /// The shades of all visible peers.
 pub(super) fn place(view: &View<'_>, rows: &[Row], kept: &mut Folded<Piece>) -> Vec<Shade> {
     let (scene, scale, times) = (view.scene, view.viewport.scale, view.times);
-    let peer = |row: &Row| match row.of {
-        RowOf::Group(group) => scene.groups.get(group)?.peer,
-        RowOf::Lane(lane) => match scene.lanes.get(lane)?.subject {
-            Subject::Role(peer) => Some(peer),
-            _ => None,
-        },
-    };
-    let bands = rows.chunk_by(|one, next| peer(one) == peer(next)).filter_map(|rows| {
-        let (first, last) = (rows.first()?, rows.last()?);
-        let peer = peer(first)?;
-        Some((scene.outages.get(&peer)?, peer, first.top, last.top + last.height - 1.0))
+    let bands = rows.iter().filter_map(|row| {
+        let RowOf::Group(group) = row.of else { return None };
+        let peer = scene.groups.get(group)?.peer?;
+        let band = view.layout.lane_on(row.of).map(|lane| &scene.lanes[lane]);
+        let height = band.map_or(row.height, |band| extent(band, Place::Main, row.height).1);
+        Some((scene.outages.get(&peer)?, peer, row.top, row.top + height))
     });
     let bands: Vec<_> = bands.collect();
     let sources = bands.iter().map(|&(outages, peer, ..)| Source {
         id: (peer.0, 0),
         fold: &outages.fold,
         times: Box::new(move |index| outages.times(times, index)),
+        joins: true,
     });
     let grain = Grain::steady(scale.ns(SMALLEST));
     let sources: Vec<_> = sources.collect();

@@ -9,7 +9,7 @@ use std::ops::ControlFlow;
 use crate::data::fold::{Estimate, Fold, Grain, Piece};
 use crate::time::timescale::Span;
 
-/// Identifies a source: a lane and a track, or a route or a peer followed by 0.
+/// Identifies a source: a lane and a track, or a peer followed by 0.
 pub(super) type SourceId = (u32, u32);
 
 /// A sequence of blocks to fold: its index, and a function that returns each block's start and end.
@@ -17,14 +17,30 @@ pub(super) struct Source<'a> {
     pub(super) id: SourceId,
     pub(super) fold: &'a Fold,
     pub(super) times: Box<dyn Fn(usize) -> (i64, i64) + 'a>,
+    /// Whether merged pieces of one grade become one if no gap between them would be seen, which makes a dense track cheap.
+    pub(super) joins: bool,
 }
 
 impl Source<'_> {
     /// Returns the pieces, or `None` if there are more than `most`.
     pub(super) fn pieces(&self, visible: Span, grain: Grain, most: usize) -> Option<Vec<Piece>> {
-        let mut pieces = Vec::new();
+        let mut pieces: Vec<Piece> = Vec::new();
+        let is_merged = |piece: &Piece| piece.count > 1 || piece.busy < grain.smallest;
+        let touch = |one: &Piece, next: &Piece| {
+            let follows = one.first + one.count == next.first && one.grade == next.grade;
+            follows && next.begin.saturating_sub(one.end) < grain.smallest
+        };
         let went = self.fold.try_pieces(visible, grain, &self.times, |piece| {
-            pieces.push(piece);
+            match pieces
+                .last_mut()
+                .filter(|last| self.joins && is_merged(last) && is_merged(&piece) && touch(last, &piece))
+            {
+                Some(last) => {
+                    (last.begin, last.end) = (last.begin.min(piece.begin), last.end.max(piece.end));
+                    (last.count, last.busy) = (last.count + piece.count, last.busy.saturating_add(piece.busy));
+                }
+                None => pieces.push(piece),
+            }
             if pieces.len() > most { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         went.is_continue().then_some(pieces)
@@ -104,7 +120,7 @@ mod tests {
         let folds: Vec<Fold> = tracks.iter().map(|blocks| Fold::new(blocks.len(), |index| blocks[index])).collect();
         let source = |(fold, blocks): (_, &'_ Vec<(i64, i64)>)| {
             let blocks = blocks.clone();
-            Source { id: (0, 0), fold, times: Box::new(move |index| blocks[index]) }
+            Source { id: (0, 0), fold, times: Box::new(move |index| blocks[index]), joins: false }
         };
         let sources: Vec<_> = folds.iter().zip(tracks).map(source).collect();
         let mut count = |source: &Source<'_>, grain, most| Some(source.pieces(visible, grain, most)?.len());

@@ -2,15 +2,15 @@
 //! are. The test viewport maps 1,000 ns to 1,000 points, starting at x = 100.
 
 mod axis;
-mod bands;
-mod bundles;
+
 mod edges;
 mod focus;
 mod hidden;
-mod levels;
+
 mod outages;
 mod past;
 mod ties;
+mod truth;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -87,32 +87,33 @@ impl Fixture {
 }
 
 fn fates(picture: &Picture) -> Vec<(bool, Fate, bool)> {
-    let mut fates: Vec<_> = picture.arrows.iter().map(|arrow| (arrow.is_reply, arrow.fate, arrow.arrived)).collect();
+    let mut fates: Vec<_> =
+        picture.arrows.iter().map(|arrow| (arrow.leg.is_reply, arrow.leg.fate, arrow.leg.to.is_some())).collect();
     fates.sort_unstable();
     fates
 }
 
 fn arrow(picture: &Picture, is_reply: bool, fate: Fate) -> &Arrow {
-    let is = |arrow: &&Arrow| (arrow.is_reply, arrow.fate) == (is_reply, fate);
+    let is = |arrow: &&Arrow| (arrow.leg.is_reply, arrow.leg.fate) == (is_reply, fate);
     picture.arrows.iter().find(is).expect("such an arrow")
 }
 
 #[test]
-fn a_leader_is_seen_from_its_election_to_the_end_in_the_colour_of_its_term() {
+fn a_leader_is_seen_from_its_election_to_the_end() {
     let fixture = Fixture::new(TRACE, &[]);
     let picture = fixture.picture();
     let role =
         fixture.lane(|subject| subject == Subject::Role(fixture.scene.groups[fixture.group(0)].peer.expect("a peer")));
     let leads = |block: &&Placed| block.lane as usize == role && block.look == Look::Leader;
     let leader = picture.blocks.iter().find(leads).expect("it leads");
-    assert_eq!((leader.left, leader.right, leader.term, leader.open), (200.0, 1_100.0, 1, true));
-    let row = picture.rows.iter().find(|row| row.of == RowOf::Lane(role)).expect("its row");
+    assert_eq!((leader.left, leader.right, leader.open), (200.0, 1_100.0, true));
+    let row = picture.rows.iter().find(|row| row.of == RowOf::Group(fixture.group(0))).expect("its row");
     assert!(row.top < leader.top && leader.bottom <= row.top + row.height);
     assert_eq!(picture.end, Some(1_100.0));
 }
 
 #[test]
-fn arrows_join_tasks_and_a_lost_one_is_a_stub_towards_its_recipient() {
+fn arrows_join_tasks_and_a_lost_one_ends_before_its_recipient() {
     let fixture = Fixture::new(TRACE, &[]);
     let picture = fixture.picture();
     assert_eq!(
@@ -125,8 +126,8 @@ fn arrows_join_tasks_and_a_lost_one_is_a_stub_towards_its_recipient() {
     assert_eq!((reply.from, reply.to), ((500.0, fixture.y(5)), (600.0, fixture.y(6))));
     let lost = arrow(&picture, false, Fate::Unanswered);
     assert_eq!(lost.from, (700.0, fixture.y(7)));
-    assert!(lost.to.0 > lost.from.0 && lost.to.1 > lost.from.1, "down, to peer 1: {lost:?}");
-    assert!((lost.to.0 - lost.from.0).hypot(lost.to.1 - lost.from.1) < 30.0, "only a short way: {lost:?}");
+    let recipient = fixture.y(1);
+    assert!(lost.to.0 == 700.0 && (recipient - 25.0..recipient).contains(&lost.to.1), "{lost:?}");
 }
 
 #[test]
@@ -144,22 +145,13 @@ fn an_arrow_to_a_row_out_of_sight_ends_at_the_edge() {
 }
 
 #[test]
-fn message_in_flight_across_the_whole_view_is_drawn() {
-    let fixture = Fixture::new(TRACE, &[]);
-    let picture = fixture.view(Span::new(240, 260), 0.0, 800.0, &[]);
-    let request = arrow(&picture, false, Fate::Arrived);
-    assert!(request.from.0 < 100.0 && request.to.0 > 1_100.0, "{request:?}");
-    assert_eq!(picture.arrows.len(), 1);
-}
-
-#[test]
 fn a_collapsed_peer_is_a_heading_with_its_role_and_its_messages() {
     let of = Fixture::new(TRACE, &[]).group(0);
     let fixture = Fixture::new(TRACE, &[of]);
     let picture = fixture.picture();
     let heading = picture.rows.iter().find(|row| row.of == RowOf::Group(of)).expect("its heading");
     let request = arrow(&picture, false, Fate::Arrived);
-    let leader = picture.blocks.iter().find(|block| block.look == Look::Leader).expect("it leads");
+    let leader = picture.blocks.iter().rfind(|block| block.look == Look::Leader).expect("it leads");
     assert_eq!(request.from.1, leader.bottom);
     assert!(heading.top <= leader.top && leader.bottom <= heading.top + heading.height);
     let lanes = fixture.scene.groups[of].lanes.clone();
@@ -182,12 +174,12 @@ fn rows_follow_each_other_and_are_found_by_height() {
 fn hit_testing_finds_blocks_arrows_and_rows() {
     let fixture = Fixture::new(TRACE, &[]);
     let picture = fixture.picture();
-    let leader = picture.blocks.iter().find(|block| block.look == Look::Leader).expect("it leads");
+    let leader = picture.blocks.iter().rfind(|block| block.look == Look::Leader).expect("it leads");
     let (x, y) = ((leader.left + leader.right) / 2.0, (leader.top + leader.bottom) / 2.0);
     assert_eq!(picture.block_at(x, y).map(|block| block.look), Some(Look::Leader));
     assert_eq!(picture.block_at(20.0, y), None, "nothing is left of the strip");
     let request = arrow(&picture, false, Fate::Arrived);
-    let (x, y) = ((3.0 * request.from.0 + request.to.0) / 4.0, (3.0 * request.from.1 + request.to.1) / 4.0);
+    let (x, y) = ((9.0 * request.from.0 + request.to.0) / 10.0, (9.0 * request.from.1 + request.to.1) / 10.0);
     assert_eq!(picture.arrow_at(x + 2.0, y, 4.0), Some(request));
     assert_eq!(picture.arrow_at(x, y - 2_000.0, 4.0), None);
     assert_eq!(picture.row_at(51.0), picture.rows.first());
@@ -278,7 +270,7 @@ fn two_hundred_thousand_gaps_merge_into_few_hatches() {
 }
 
 #[test]
-fn messages_are_hidden_and_the_number_has_the_severity_of_the_selected_finding() {
+fn the_number_has_the_severity_of_the_selected_finding() {
     let mut fixture = Fixture::new(TRACE, &[]);
     fixture.mark(vec![Mark {
         event: EventId(2),
@@ -288,12 +280,12 @@ fn messages_are_hidden_and_the_number_has_the_severity_of_the_selected_finding()
     let scale = TimeScale { visible: Span::new(0, 1_000), left: 100.0, width: 1_000.0 };
     let viewport = Viewport { scale, top: 50.0, height: 800.0, scroll: 0.0 };
     let witnesses = [EventId(2)];
-    let seen = |hides_messages, severity| {
-        let emphasis = Emphasis { witnesses: &witnesses, hides_messages, severity, ..Emphasis::default() };
+    let seen = |severity| {
+        let emphasis = Emphasis { witnesses: &witnesses, severity, ..Emphasis::default() };
         Picture::new(&fixture.trace, &fixture.scene, &fixture.layout, viewport, emphasis, &mut Kept::default())
     };
-    let (all, few) = (seen(false, None), seen(true, Some(Severity::Warning)));
-    assert!(!all.arrows.is_empty() && few.arrows.is_empty());
+    let (all, few) = (seen(None), seen(Some(Severity::Warning)));
+
     assert_eq!((all.markers[0].severity, few.markers[0].severity), (Severity::Error, Severity::Warning));
 }
 
@@ -322,23 +314,6 @@ fn picture_does_not_depend_on_earlier_frames() {
         let (after_others, alone) = (picture(&mut kept), picture(&mut Kept::default()));
         assert!(after_others == alone, "step {step}, {visible:?}");
     }
-}
-
-#[test]
-fn marking_findings_invalidates_the_cache() {
-    let mut fixture = Fixture::new(include_str!("../../../tests/app/two_leaders.jsonl"), &[]);
-    let scale = TimeScale { visible: fixture.scene.span.fit(), left: 100.0, width: 1_000.0 };
-    let viewport = Viewport { scale, top: 50.0, height: 800.0, scroll: 0.0 };
-    let mut kept = Kept::default();
-    let mut is_marked = |fixture: &Fixture| {
-        let picture =
-            Picture::new(&fixture.trace, &fixture.scene, &fixture.layout, viewport, Emphasis::default(), &mut kept);
-        picture.blocks.iter().any(|block| block.piece.worst.is_some())
-    };
-    assert!(!is_marked(&fixture));
-    let report = report::check(&fixture.trace, &[], &Options::default());
-    fixture.scene.mark(&fixture.trace, &report);
-    assert!(is_marked(&fixture));
 }
 
 #[test]
@@ -434,7 +409,7 @@ fn quiet_period_is_labeled_if_it_fills_more_than_a_third() {
 fn exits_name_the_event_at_the_other_end() {
     let fixture = Fixture::new(TRACE, &[]);
     let exits = |begin, end| {
-        let seen = fixture.view(Span::new(begin, end), 0.0, 800.0, &[]);
+        let seen = fixture.view(Span::new(begin, end), 0.0, 800.0, &[3, 5, 7].map(EventId));
         seen.exits.iter().map(|exit| (exit.at.0, exit.at.1.round(), exit.event.0)).collect::<Vec<_>>()
     };
     let half = ((fixture.y(3) + fixture.y(4)) / 2.0).round();

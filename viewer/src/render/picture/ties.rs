@@ -20,9 +20,6 @@ const MAX_EXAMINED: usize = 4_000;
 
 /// Computes the lines for the ties with a visible end.
 pub(super) fn place(view: &View<'_>, emphasis: Emphasis<'_>) -> Vec<TieLine> {
-    if emphasis.hides_ties {
-        return Vec::new();
-    }
     let selected = emphasis.event.into_iter().chain(emphasis.witnesses.iter().copied());
     let selected: Vec<EventId> = selected.take(MOST).collect();
     // Match on both task and lane, because a task's events on a role lane are unrelated to its ties.

@@ -75,6 +75,15 @@ impl App {
         self.state.toggle_follow(loaded);
     }
 
+    /// Follows the end of the open run, unless its program has exited.
+    pub(super) fn follow_if_growing(&mut self) {
+        let Some((loaded, context)) = self.loaded.as_ref().zip(self.context.clone()) else { return };
+        let is_growing = self.following.is_some() || Following::new(&context, loaded.paths.clone()).watch.now().goes_on;
+        if is_growing && !self.state.at_end {
+            self.toggle_follow(&context);
+        }
+    }
+
     /// Reloads the run if it has grown.
     pub(super) fn keep_up(&mut self, context: &Context) {
         if self.loading.is_some() || self.redrawing.is_some() {

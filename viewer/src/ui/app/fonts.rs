@@ -21,14 +21,14 @@ mod tests {
     use egui_kittest::Harness;
 
     use super::*;
-    use crate::control::command::{NAMED, sign};
+    use crate::control::command::{self, sign};
 
     #[test]
     fn fonts_cover_every_shortcut_symbol() {
         let mut harness = Harness::builder().build_ui(|_| ());
         install(&harness.ctx);
         harness.run();
-        for key in NAMED.iter().flat_map(|named| named.keys) {
+        for key in command::named().flat_map(|named| named.keys) {
             let sign = sign(key, false);
             let has = |font| harness.ctx.fonts_mut(|fonts| fonts.has_glyphs(&font, &sign));
             assert!(has(FontId::monospace(12.0)) && has(FontId::proportional(12.0)), "{sign} would be an empty box");

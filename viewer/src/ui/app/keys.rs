@@ -2,7 +2,7 @@
 
 use eframe::egui::{Context, Event, Key, KeyboardShortcut, Popup};
 
-use crate::control::command::{Command, NAMED};
+use crate::control::command::{self, Command};
 
 /// Consumes the pressed keys and pushes their commands, in table order. A focused text field or an open menu keeps all
 /// keys, and any other focused widget keeps the keys that operate it. While the `help` is shown, only its own keys and
@@ -18,7 +18,7 @@ pub(super) fn pressed(context: &Context, help: bool, commands: &mut Vec<Command>
     }
     let focused = context.memory(|memory| memory.focused().is_some());
     let mut shortcuts: Vec<(&KeyboardShortcut, &Command)> =
-        NAMED.iter().flat_map(|named| named.keys.iter().map(move |key| (key, &named.command))).collect();
+        command::named().flat_map(|named| named.keys.iter().map(move |key| (key, &named.command))).collect();
     // A shortcut also matches when extra modifiers are held, so check those with the most modifiers first.
     shortcuts.sort_by_key(|(key, _)| std::cmp::Reverse(modifiers(key)));
     for (key, command) in shortcuts {

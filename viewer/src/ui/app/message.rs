@@ -1,7 +1,7 @@
-//! The banner that shows an error or a notice across the window, with buttons to dismiss it and, after a failed load,
-//! to try again.
+//! An error or a notice in the corner of the window, with buttons to dismiss it and, after a failed load, to try again.
+//! It floats, so that nothing moves when it appears.
 
-use eframe::egui::{RichText, Ui};
+use eframe::egui::{Align2, Area, Context, Frame, Id, RichText, Ui, vec2};
 use peerscope_detect::finding::Severity;
 use peerscope_report::report::escape::{clip, escape};
 
@@ -10,6 +10,9 @@ use crate::render::colors::Palette;
 
 /// Longer messages are truncated to this many characters.
 const MAX: usize = 600;
+/// The greatest width, and the distance from the window's edges, in points.
+const WIDTH: f32 = 460.0;
+const MARGIN: f32 = 10.0;
 
 /// A message for the user.
 pub(super) struct Message {
@@ -41,12 +44,18 @@ impl Message {
         Message { text: safe(text), severity: Severity::Warning, can_retry: false }
     }
 
-    /// Shows the banner. Returns `false` if the user dismissed it.
-    pub(super) fn show(&self, ui: &mut Ui, commands: &mut Vec<Command>) -> bool {
+    /// Shows the message. Returns `false` if the user dismissed it.
+    pub(super) fn show(&self, context: &Context, commands: &mut Vec<Command>) -> bool {
+        let area = Area::new(Id::unique("message")).anchor(Align2::RIGHT_BOTTOM, vec2(-MARGIN, -MARGIN));
+        area.show(context, |ui| Frame::popup(ui.style()).show(ui, |ui| self.contents(ui, commands)).inner).inner
+    }
+
+    fn contents(&self, ui: &mut Ui, commands: &mut Vec<Command>) -> bool {
         let color = Palette::of(ui.visuals()).severity(self.severity);
         let mut stays = true;
-        ui.horizontal_wrapped(|ui| {
-            ui.label(RichText::new(&self.text).color(color));
+        ui.set_max_width(WIDTH);
+        ui.label(RichText::new(&self.text).color(color));
+        ui.horizontal(|ui| {
             if self.can_retry && ui.button("Try again").clicked() {
                 commands.push(Command::Reload);
             }

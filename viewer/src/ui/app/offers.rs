@@ -12,7 +12,6 @@ use crate::analysis::filter::{Facet, peer_name};
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::control::tab::Tab;
-use crate::control::view::View;
 use crate::data::words::names;
 use crate::ui::right_click::{self, Target};
 
@@ -79,7 +78,7 @@ impl App {
 fn sections(target: Target, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
     match target {
         Target::Event(event) => of_event(event, state, loaded),
-        Target::Finding(finding) => of_finding(finding, state, loaded),
+        Target::Finding(finding) => of_finding(finding, loaded),
         Target::Line(line) => {
             let select = Command::SelectLine(line);
             let list = Command::ListExecutions;
@@ -112,12 +111,11 @@ fn of_event(event: EventId, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
         return Vec::new();
     }
     let select = Command::Select(event);
-    let view = state.main_view(loaded);
     let mut show = vec![entry("What led to this?", &select, Command::DrawPast)];
-    if view != View::Timeline {
-        show.push(entry("Show on the timeline", &select, open(Tab::Timeline)));
-    }
-    if view != View::Log {
+    show.push(entry("Zoom to it on the timeline", &select, Command::FitSelection));
+    if state.tab == Tab::Log {
+        show.push(entry("Hide lines like this", &select, Command::HideAlike));
+    } else {
         show.push(entry("Show in the log", &select, Command::ShowInLog));
     }
     if trace.event(event).src().is_some() {
@@ -161,7 +159,7 @@ fn filters(event: EventId, state: &State, loaded: &Loaded) -> Vec<Entry> {
         let only = ("Show only", Command::KeepOnly(facet, name.clone()));
         for (verb, command) in [only, ("Hide", Command::HideNamed(facet, name))] {
             let mut commands = vec![command];
-            if state.is_unfiltered_story(loaded) {
+            if !state.is_tab_filtered() {
                 commands.push(open(Tab::Log));
             }
             entries.push((format!("{verb} {title}"), commands));
@@ -170,17 +168,11 @@ fn filters(event: EventId, state: &State, loaded: &Loaded) -> Vec<Entry> {
     entries
 }
 
-fn of_finding(index: usize, state: &State, loaded: &Loaded) -> Vec<Vec<Entry>> {
+fn of_finding(index: usize, loaded: &Loaded) -> Vec<Vec<Entry>> {
     let Some(finding) = loaded.report.as_ref().and_then(|report| report.findings.get(index)) else { return Vec::new() };
     let select = Command::SelectFinding(index);
-    let mut show = vec![
-        entry("Show the story", &select, open(Tab::Story)),
-        entry("Show on the timeline", &select, open(Tab::Timeline)),
-        entry("Show in the log", &select, Command::ShowInLog),
-    ];
-    if !state.alone {
-        show.push(entry("Show only its lanes", &select, Command::ToggleAlone));
-    }
+    let show =
+        vec![entry("Show the story", &select, open(Tab::Story)), entry("Show in the log", &select, Command::ShowInLog)];
     let mut source = Vec::new();
     if finding.witnesses.iter().any(|witness| witness.src.is_some()) {
         source.push(entry("Show the source line", &select, open(Tab::Source)));

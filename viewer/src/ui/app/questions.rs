@@ -8,6 +8,7 @@ use eframe::egui::Context;
 use super::App;
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
+use crate::control::tab::Tab;
 use crate::input::ask::{Asker, Effort, Listed, Scope};
 use crate::input::source::{SourceFile, split};
 use crate::time::timescale::Span;
@@ -89,7 +90,7 @@ impl App {
 
 /// The file in the source pane, with its test and its name in the trace.
 fn shown_file(state: &State, loaded: &Loaded) -> Option<(Scope, String, Arc<SourceFile>)> {
-    if !state.shows_source {
+    if state.tab != Tab::Source {
         return None;
     }
     let src = state.source_location(loaded)?;

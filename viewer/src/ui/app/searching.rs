@@ -1,10 +1,10 @@
-//! Connects the filter bar to the background search. It applies the filter whenever that or the run changes, and moves
+//! Connects the filter's field to the background search. It applies the filter whenever that or the run changes, and moves
 //! the selection from match to match.
 
 use std::sync::mpsc::{Receiver, TryRecvError};
 use std::sync::{Arc, Weak};
 
-use eframe::egui::{Context, Panel, Ui};
+use eframe::egui::Context;
 use peerscope_trace::model::TestId;
 
 use super::App;
@@ -14,18 +14,15 @@ use crate::analysis::search::Search;
 use crate::control::command::Command;
 use crate::control::state::Loaded;
 use crate::control::tab::Tab;
-use crate::control::view::View;
 use crate::data::run::Run;
 use crate::data::words::names;
 use crate::ui::latest::AT_ONCE;
-use crate::ui::panels::search::{self, Line};
+use crate::ui::panels::search::Line;
 
-/// The filter bar and its search.
+/// The filter's field and its search.
 #[derive(Default)]
 pub(super) struct Searching {
-    line: Line,
-    /// Whether the user has asked for the toggles of peers and topics. The log and any filter always have them.
-    is_open: bool,
+    pub(super) line: Line,
     /// Why the typed text is invalid. The last valid filter then stays in effect.
     error: Option<String>,
     /// What the latest search was started for.
@@ -46,24 +43,14 @@ impl App {
         self.searching.running.is_some()
     }
 
-    pub(super) fn has_toggles(&self) -> bool {
-        self.searching.is_open || self.needs_toggles()
-    }
-
-    fn needs_toggles(&self) -> bool {
-        let is_log = self.loaded.as_ref().is_some_and(|loaded| self.state.main_view(loaded) == View::Log);
-        is_log || self.dock.is_in_front(Tab::Log) || !self.state.filter.is_empty()
-    }
-
     /// Starts a search if its inputs have changed, and takes the result of one that has finished.
     pub(super) fn refilter(&mut self, context: &Context) {
-        let is_wanted = self.has_toggles();
         let (Some(loaded), Searching { started, running, .. }) = (&mut self.loaded, &mut self.searching) else {
             return;
         };
         let (filter, test) = (&self.state.filter, self.state.arranged.test);
         let run = Arc::downgrade(&loaded.run);
-        if !is_wanted || loaded.is_outline() {
+        if loaded.is_outline() {
             (*started, *running, loaded.filtered) = (None, None, None);
         } else if !started.as_ref().is_some_and(|it| it.0.ptr_eq(&run) && (&it.1, it.2) == (filter, test)) {
             let wake = context.clone();
@@ -87,44 +74,28 @@ impl App {
         }
     }
 
-    pub(super) fn filter_bar(&mut self, ui: &mut Ui, commands: &mut Vec<Command>) {
+    /// Updates what the filter's field says beside the query.
+    pub(super) fn describe_filter(&mut self) {
         let Some(loaded) = &self.loaded else { return };
+        let hint = || loaded.filtered.as_ref()?.hint.clone();
         self.searching.line.result = self.count(loaded);
-        let needs_toggles = self.needs_toggles();
-        let Searching { line, is_open, error, .. } = &mut self.searching;
-        let mut requested = Vec::new();
-        let mut is_edited = false;
-        Panel::top("search").show(ui, |ui| {
-            ui.horizontal(|ui| {
-                ui.label("Filter");
-                is_edited = search::show(ui, line, &mut requested);
-                if !needs_toggles {
-                    ui.toggle_value(is_open, "Peers and topics").on_hover_text("Choose the peers and topics to show");
-                }
-            });
-            if let Some(error) = error {
-                search::problem(ui, error);
-            }
-        });
-        if is_edited {
-            if self.state.is_unfiltered_story(loaded) {
-                commands.push(Command::OpenTab(Tab::Log));
-            }
-            self.type_filter(self.searching.line.text.clone());
-            ui.ctx().request_repaint();
+        self.searching.line.problem = self.searching.error.clone().or_else(hint);
+    }
+
+    /// Applies the text that the user has typed.
+    pub(super) fn edited_filter(&mut self, context: &Context, commands: &mut Vec<Command>) {
+        if !self.state.is_tab_filtered() {
+            commands.push(Command::OpenTab(Tab::Log));
         }
-        if requested.contains(&Command::ToggleSearch) {
-            self.clear_filter();
-            ui.ctx().request_repaint();
-        } else {
-            commands.extend(requested);
-        }
+        self.type_filter(self.searching.line.text.clone());
+        context.request_repaint();
     }
 
     /// Returns "3 of 20 events".
     fn count(&self, loaded: &Loaded) -> String {
         match loaded.matches() {
-            _ if loaded.is_outline() => "available once the trace has loaded".into(),
+            _ if self.state.filter.is_empty() => String::new(),
+            _ if loaded.is_outline() => "loading…".into(),
             _ if self.is_filtering() => "filtering…".into(),
             None => String::new(),
             Some(matches) => {
@@ -137,11 +108,11 @@ impl App {
 
     pub(super) fn type_filter(&mut self, text: String) {
         self.searching.error = self.state.set_query(&text).err().map(|why| names::safe(&why, names::MAX_TEXT));
-        (self.searching.line.text, self.searching.is_open) = (text, true);
+        self.searching.line.text = text;
     }
 
     pub(super) fn focus_filter(&mut self) {
-        (self.searching.is_open, self.searching.line.is_new) = (true, true);
+        self.searching.line.is_new = true;
     }
 
     pub(super) fn clear_filter(&mut self) {

@@ -9,6 +9,7 @@ use peerscope_trace::model::{Dense, EventId};
 use peerscope_trace::testing::trace_from_jsonl;
 
 use super::*;
+use crate::control::tab::Tab;
 use crate::data::comparison::Parting;
 use crate::data::run::Compared;
 use crate::data::words::names;
@@ -51,6 +52,12 @@ fn press(harness: &mut Harness<'_, App>, keys: &[Key]) {
     }
 }
 
+fn apply(harness: &mut Harness<'_, App>, command: &Command) {
+    let context = harness.ctx.clone();
+    harness.state_mut().apply(&context, command);
+    harness.run();
+}
+
 /// The selected event's timestamp, peer and kind.
 fn selected(app: &App) -> Option<(u64, Option<String>, String)> {
     let trace = app.loaded.as_ref()?.run.trace();
@@ -65,26 +72,55 @@ fn outline_is_labeled_and_claims_nothing_about_missing_data() {
     harness.get_by_label(&format!(
         "Outline of {events} events: tests and peer roles; tasks, locks and messages are still loading"
     ));
-    for label in ["not checked yet", &events, "The check starts once the trace has loaded."] {
-        assert!(harness.query_all_by_label(label).next().is_some(), "{label}");
+    harness.get_by_label("not checked yet ▾").click();
+    harness.run();
+    for label in [&format!("{events} events"), "The check starts once the trace has loaded."] {
+        assert!(harness.query_all_by_label_contains(label).next().is_some(), "{label}");
     }
-    for label in ["tasks", "locks", "checking…", "clean", "No findings."] {
-        assert!(harness.query_by_label(label).is_none(), "{label}");
+    for label in [" tasks, ", "checking…", "o findings"] {
+        assert!(
+            harness.query_all_by_label_contains(label).all(|it| it.value().is_some_and(|it| it.starts_with("Outline"))),
+            "{label}"
+        );
     }
-    press(&mut harness, &[Key::Num5]);
+    press(&mut harness, &[Key::Escape]);
+    apply(&mut harness, &Command::OpenTab(Tab::Calls));
     harness.get_by_label("statistics are available once the trace has loaded");
     // A role can be selected, but its neighboring events are not loaded yet.
-    press(&mut harness, &[Key::U, Key::ArrowDown, Key::ArrowRight]);
-    let event = selected(harness.state()).expect("there is a role");
-    harness.get_by_label("Available once the trace has loaded.");
+    apply(&mut harness, &Command::Select(EventId(1)));
     press(&mut harness, &[Key::J, Key::J, Key::N]);
-    assert_eq!(selected(harness.state()), Some(event));
+    assert_eq!(harness.state().state.event, Some(EventId(1)));
+}
+
+#[test]
+fn loading_moves_neither_the_bar_nor_the_tabs_nor_the_peers() {
+    let parts = |harness: &Harness<'_, App>| {
+        let timeline = harness.state().measured.as_ref().map(|measured| measured.timeline.y_range());
+        (["Help", "Share…", "Log", "Tasks", "Enlarge"].map(|label| harness.get_by_label(label).rect()), timeline)
+    };
+    let peers =
+        |harness: &Harness<'_, App>| [0, 2].map(|n| harness.get_by_label(&format!("group peer {n}")).rect().min);
+    let with_findings = report::check(run(TWO_LEADERS).trace(), &[], &Options::default());
+    for report in [Report::default(), with_findings] {
+        let mut harness = window([outline()]);
+        let (first_parts, first_peers) = (parts(&harness), peers(&harness));
+        for step in [whole(), Step::Checked(Box::new(report))] {
+            harness.state_mut().handle_step(step);
+            harness.run();
+            assert_eq!(parts(&harness), first_parts);
+            // A finding adds the lanes of its witnesses.
+            if harness.state().state.finding.is_none() {
+                assert_eq!(peers(&harness), first_peers);
+            }
+        }
+    }
 }
 
 #[test]
 fn full_run_replaces_its_outline_without_moving_the_view() {
     let mut harness = window([outline()]);
-    press(&mut harness, &[Key::ArrowDown, Key::ArrowRight, Key::ArrowRight, Key::W, Key::D]);
+    apply(&mut harness, &Command::Select(EventId(1)));
+    press(&mut harness, &[Key::W, Key::D]);
     let before = |harness: &Harness<'_, App>| {
         let (app, loaded) = (harness.state(), harness.state().loaded.as_ref().expect("it is open"));
         let folded: Vec<_> =
@@ -213,7 +249,7 @@ fn a_run_in_virtual_time_is_not_labeled_real_time() {
 #[test]
 fn cycling_through_all_axes_restores_the_view() {
     let mut harness = window([whole()]);
-    press(&mut harness, &[Key::ArrowDown, Key::ArrowRight, Key::ArrowRight, Key::W, Key::W]);
+    press(&mut harness, &[Key::ArrowDown, Key::ArrowDown, Key::W, Key::W]);
     let place = |harness: &Harness<'_, App>| (axis(harness), harness.state().state.view, harness.state().state.event);
     let there = place(&harness);
     go_round(&mut harness, 1);
@@ -315,7 +351,7 @@ fn axis_chosen_during_a_reload_is_applied() {
 }
 
 #[test]
-fn a_button_and_a_key_step_through_the_differences_of_two_runs() {
+fn buttons_step_through_the_differences_of_two_runs() {
     let log = |lines: [&str; 5]| {
         let line = |(ts, text)| format!("{{\"ts\":{ts},\"peer\":0,\"kind\":\"log\",\"msg\":\"{text}\"}}\n");
         Run::new(trace_from_jsonl(&String::from_iter(lines.into_iter().enumerate().map(line))), Vec::new())
@@ -335,10 +371,7 @@ fn a_button_and_a_key_step_through_the_differences_of_two_runs() {
     harness.get_by_label("2 of 2");
     harness.get_by_label("The runs part at step 4 of peer 0.");
     assert_eq!(harness.state().state.event, Some(EventId(3)));
-    harness.key_press_modifiers(Modifiers::ALT, Key::D);
-    harness.run();
-    assert_eq!(harness.state().message(), Some("there is no further difference"));
-    harness.key_press_modifiers(Modifiers::ALT | Modifiers::SHIFT, Key::D);
+    harness.get_by_label("Previous").click();
     harness.run();
     assert_eq!(harness.state().state.event, Some(EventId(1)));
 }

@@ -22,7 +22,10 @@ pub(super) fn commands(loaded: &Loaded, at: &At) -> Result<Vec<Command>, String>
             if *event as usize >= len {
                 return Err(format!("there is no event {event}; the trace has {len}, numbered from 0"));
             }
-            Ok(vec![Command::Show(around(loaded, EventId(*event))), Command::Select(EventId(*event))])
+            let event = EventId(*event);
+            let lane = loaded.scene.lane_of(loaded.run.trace(), event);
+            let select = lane.map_or(Command::Select(event), |lane| Command::SelectOnLane { event, lane });
+            Ok(vec![Command::Show(around(loaded, event)), select])
         }
         At::Time(at) => {
             let end = loaded.scene.time.end;

@@ -1,163 +1,177 @@
-//! The cluster state panel, which shows the state of a Raft cluster at the selected event or time. Each peer has a row,
-//! with its Raft variables beside its log.
+//! Shows a Raft cluster at the cursor. Each peer has a row with its role, term, commit index and log.
 
-mod logs;
+mod chips;
+mod picker;
 
-use std::sync::Arc;
-
-use eframe::egui::{
-    Align, Align2, FontId, Galley, Id, Label, Layout, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo,
-    accesskit::Role, pos2, vec2,
-};
+use eframe::egui::accesskit::Role;
+use eframe::egui::text::{LayoutJob, TextWrapping};
+use eframe::egui::{Color32, FontId, Label, Rect, RichText, ScrollArea, Sense, Ui, WidgetInfo, pos2, vec2};
 use peerscope_detect::facts::cluster::{ClusterState, Row};
-use peerscope_detect::finding::Severity;
-use peerscope_report::report::escape::{clip, escape};
-use peerscope_report::report::state::heading;
+use peerscope_trace::model::Trace;
 
-use self::logs::{CHAR_WIDTH, ENTRY_HEIGHT, FONT, HEADER_HEIGHT, ROW_HEIGHT};
+use self::chips::Logs;
+use super::details::answer::{short_moment, short_time};
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
-use crate::data::lane::Look;
+use crate::data::words::names;
 use crate::render::colors::Palette;
 
-/// The height of the title and the panel's margins, in points.
-const TITLE_HEIGHT: f32 = 28.0;
-/// More peers than this need scrolling.
-const MAX_ROWS: usize = 7;
-/// Longer names are clipped.
-const MAX_NAME: usize = 16;
-/// A narrower panel has no legend, and only marks and tooltips for the indexes.
-const NARROW: f32 = 700.0;
-/// A wider panel has a column for every index.
-const WIDE: f32 = 1150.0;
-const GAP: f32 = 8.0;
+const FONT: FontId = FontId::proportional(12.0);
+/// Heights, in points.
+const TITLE: f32 = 18.0;
+const HEADINGS: f32 = 16.0;
+const ROW: f32 = 19.0;
+/// The space after a column, and the greatest width of one.
+const GAP: f32 = 10.0;
+const WIDEST_COLUMN: f32 = 150.0;
+/// The widths from which the table has room for the commit index, and for the vote and the applied index.
+const MEDIUM: f32 = 420.0;
+const WIDE: f32 = 700.0;
 
-/// What the panel shows in one frame.
-pub struct Content {
-    cluster: ClusterState,
-    /// The visible ones of [`Row::fields`], each with its width.
-    fields: Vec<(usize, f32)>,
+/// A column beside the logs.
+struct Column {
+    heading: &'static str,
+    /// The column is at least as wide as this text, so that the logs stay still while the cursor moves.
+    usual: &'static str,
+    /// A narrower table has the value only in its tooltips.
+    least_width: f32,
+    text: fn(&Row) -> String,
 }
 
-impl Content {
-    /// The content for the width of `ui`; `None` if there is no Raft state at the cursor.
-    pub fn new(ui: &Ui, state: &State, loaded: &Loaded) -> Option<Content> {
-        let width = ui.available_width() - 4.0 * GAP;
-        // The logs get the room that the fields leave, which is usually the same as in the last frame.
-        let id = Id::unique("cluster log width");
-        let guess = ui.data(|data| data.get_temp(id)).unwrap_or(0);
-        let cluster = state.cluster_state(loaded, guess)?;
-        let texts: Vec<_> = cluster.rows.iter().map(texts).collect();
-        let measure = |text: &str| layout(ui, text).size().x;
-        let fields = Row::HEADINGS.iter().enumerate().filter_map(|(field, heading)| {
-            // Reserving room for the usual values keeps the logs still while the cursor moves.
-            let reserved = match *heading {
-                "commit" if width < NARROW => return None,
-                "applied" | "next" | "match" if width < WIDE => return None,
-                "role" => "candidate, disconnected",
-                "persisted" => "00/0/000*",
-                heading => heading,
-            };
-            Some((field, texts.iter().map(|row| measure(&row[field])).fold(measure(reserved), f32::max).ceil() + GAP))
-        });
-        let fields: Vec<_> = fields.collect();
-        let chars = ((width - fields.iter().map(|(_, width)| width).sum::<f32>()) / CHAR_WIDTH) as usize;
-        ui.data_mut(|data| data.insert_temp(id, chars));
-        Some(Content { cluster: if chars == guess { cluster } else { state.cluster_state(loaded, chars)? }, fields })
-    }
+const COLUMNS: [Column; 6] = [
+    Column { heading: "peer", usual: "peer", least_width: 0.0, text: |row| names::name(&row.name) },
+    Column { heading: "role", usual: "candidate, cut off", least_width: 0.0, text: role },
+    Column { heading: "term", usual: "term", least_width: 0.0, text: |row| number(term(row)) },
+    Column {
+        heading: "vote",
+        usual: "vote",
+        least_width: WIDE,
+        text: |row| names::name(row.vote.as_deref().unwrap_or("-")),
+    },
+    Column { heading: "commit", usual: "commit", least_width: MEDIUM, text: |row| number(row.commit) },
+    Column { heading: "applied", usual: "applied", least_width: WIDE, text: |row| number(row.applied) },
+];
+
+/// Returns the height that a table of `peers` rows needs, in points.
+pub fn height(peers: usize) -> f32 {
+    TITLE + HEADINGS + ROW * peers as f32
 }
 
-/// The height that the panel needs, in points.
-pub fn height(content: Option<&Content>) -> f32 {
-    TITLE_HEIGHT
-        + content.map_or(0.0, |content| HEADER_HEIGHT + ROW_HEIGHT * content.cluster.rows.len().min(MAX_ROWS) as f32)
-}
-
-/// Shows the panel in `ui`.
-pub fn show(ui: &mut Ui, content: Option<&Content>, loaded: &Loaded, commands: &mut Vec<Command>) {
-    let Some(content @ Content { cluster, fields }) = content else {
+/// Shows `cluster`, which is the state at the cursor if there is any.
+pub fn show(ui: &mut Ui, cluster: Option<&ClusterState>, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+    let Some(cluster) = cluster else {
         ui.weak(match loaded.is_outline() {
-            true => "the cluster state is available once the trace has loaded",
-            false => "no Raft state here: the cluster state needs role, term, log.append or commit events",
+            true => "The cluster's state is available once the trace has loaded.",
+            false => "No Raft state is recorded here.",
         });
         return;
     };
-    ui.spacing_mut().item_spacing.y = 2.0;
-    ui.allocate_ui_with_layout(vec2(ui.available_width(), 16.0), Layout::right_to_left(Align::Center), |ui| {
-        if ui.available_width() >= NARROW {
-            logs::legend(ui, cluster);
+    ui.spacing_mut().item_spacing.y = 0.0;
+    let title = RichText::new(title(cluster, state, loaded)).size(13.0).strong();
+    ui.allocate_ui(vec2(ui.available_width(), TITLE), |ui| {
+        ui.set_min_height(TITLE);
+        ui.add(Label::new(title).truncate());
+    });
+    ScrollArea::vertical().id_salt("cluster").auto_shrink(false).min_scrolled_height(0.0).show(ui, |ui| {
+        let (_, area) = ui.allocate_space(vec2(ui.available_width(), height(cluster.rows.len()) - TITLE));
+        let logs = area.with_min_x(variables(ui, cluster, area, loaded.run.trace()));
+        Logs { cluster, state, loaded }.show(ui, logs, commands);
+    });
+}
+
+fn title(cluster: &ClusterState, state: &State, loaded: &Loaded) -> String {
+    let trace = loaded.run.trace();
+    let name = cluster.scope.cluster.map(|id| format!(" {}", names::name(&trace.clusters().name(id))));
+    // The cursor may lie between two events.
+    let time = match state.moment {
+        Some(at) => short_moment(loaded.scene.moment(trace, at), loaded),
+        None => short_time(cluster.event, loaded),
+    };
+    format!("Cluster{} at {time}", name.unwrap_or_default())
+}
+
+/// Paints the columns beside the logs from the left of `area`, and returns where they end.
+fn variables(ui: &Ui, cluster: &ClusterState, area: Rect, trace: &Trace) -> f32 {
+    let palette = Palette::of(ui.visuals());
+    let measure = |text: String| ui.painter().layout_no_wrap(text, FONT, Palette::UNSET).size().x;
+    let mut x = area.left();
+    for column in COLUMNS.iter().filter(|column| area.width() >= column.least_width) {
+        let widths = cluster.rows.iter().map(|row| measure((column.text)(row)));
+        let width = widths.fold(measure(column.usual.into()), f32::max).ceil().min(WIDEST_COLUMN);
+        let heading = Rect::from_min_size(pos2(x, area.top()), vec2(width, HEADINGS));
+        put(ui, heading, column.heading, palette.text_weak());
+        for (number, row) in cluster.rows.iter().enumerate() {
+            let is_leader = column.heading == "role" && row.role.as_deref() == Some("leader") && !is_down(row);
+            let color = if is_leader { palette.accent() } else { palette.text() };
+            put(ui, row_of(heading, number), &(column.text)(row), color);
         }
-        ui.with_layout(Layout::left_to_right(Align::Center), |ui| {
-            let title = format!("Cluster {}", escape(&heading(loaded.run.trace(), cluster)));
-            ui.add(Label::new(RichText::new(title).font(FontId::proportional(12.0)).strong()).truncate());
-        });
-    });
-    ScrollArea::both().id_salt("cluster").auto_shrink(false).min_scrolled_height(0.0).show(ui, |ui| {
-        let left: f32 = fields.iter().map(|(_, width)| width).sum();
-        let right = cluster.columns.iter().map(|column| column.width).sum::<usize>() as f32 * CHAR_WIDTH + GAP;
-        let (_, area) = ui.allocate_space(vec2(left + right, HEADER_HEIGHT + ROW_HEIGHT * cluster.rows.len() as f32));
-        let (table, logs) = area.split_left_right_at_x(area.left() + left);
-        show_fields(ui, content, table);
-        logs::show(ui, cluster, loaded.run.trace(), logs, commands);
-    });
-}
-
-/// Lays out text without a color, so that measuring and painting it share one cached layout.
-fn layout(ui: &Ui, text: &str) -> Arc<Galley> {
-    ui.painter().layout_no_wrap(text.into(), FONT, Palette::UNSET)
-}
-
-/// The row's fields, escaped, with its fault after its role.
-fn texts(row: &Row) -> [String; 9] {
-    let mut texts = row.fields().map(|text| clip(&escape(&text), 2 * MAX_NAME).into_owned());
-    for name in &mut texts[..4] {
-        *name = clip(name, MAX_NAME).into_owned();
-    }
-    if let Some(fault) = row.fault {
-        texts[1] = if row.role.is_some() { format!("{}, {fault}", texts[1]) } else { fault.into() };
-    }
-    texts
-}
-
-fn show_fields(ui: &Ui, Content { cluster, fields }: &Content, area: Rect) {
-    let (palette, painter) = (Palette::of(ui.visuals()), ui.painter());
-    let columns =
-        || fields.iter().scan(area.left(), |x, (field, width)| Some((*field, std::mem::replace(x, *x + width))));
-    for (field, x) in columns() {
-        painter.text(pos2(x, area.top() + 1.0), Align2::LEFT_TOP, Row::HEADINGS[field], FONT, palette.text_weak());
+        x += width + GAP;
     }
     for (number, row) in cluster.rows.iter().enumerate() {
-        let top = area.top() + HEADER_HEIGHT + ROW_HEIGHT * number as f32;
-        let rect = Rect::from_x_y_ranges(area.left()..=area.right() - GAP / 2.0, top..=top + ENTRY_HEIGHT);
-        if !ui.is_rect_visible(rect) {
-            continue;
-        }
-        if cluster.leader == Some(number) {
-            painter.rect_filled(rect, 2.0, palette.fill(Look::Follower, row.term.unwrap_or(0), 0).color);
-        }
-        let texts = texts(row);
-        for (field, x) in columns() {
-            let color = match Row::HEADINGS[field] {
-                "role" if row.fault.is_some() => palette.point(Look::Fault),
-                "persisted" if row.persisted.as_ref().is_some_and(|disk| disk.is_stale) => {
-                    palette.severity(Severity::Warning)
-                }
-                _ => palette.text(),
-            };
-            let text = layout(ui, &texts[field]);
-            painter.galley(pos2(x + 1.0, rect.center().y - text.size().y / 2.0), text, color);
-        }
-        let label = || {
-            Row::HEADINGS.iter().zip(&texts).map(|(name, text)| format!("{name} {text}")).collect::<Vec<_>>().join(", ")
-        };
+        let rect = row_of(area.with_max_x(x - GAP), number);
         let response = ui.interact(rect, ui.scope_id().with(("peer", number)), Sense::hover());
-        response.widget_info(|| WidgetInfo::labeled(Role::Label, true, label()));
-        response.on_hover_ui(|ui| {
-            ui.label(label());
-            if let Some(index) = row.snapshot {
-                ui.label(format!("snapshot up to index {index}"));
-            }
-            ui.weak("persisted: term/vote/last index; * differs from the current values");
-        });
+        response.widget_info(|| WidgetInfo::labeled(Role::Label, true, describe(row, trace)));
+        response.on_hover_ui(|ui| drop(ui.label(describe(row, trace))));
     }
+    x
+}
+
+/// Returns the part of the row with this number that lies below the headings of `area`.
+fn row_of(area: Rect, number: usize) -> Rect {
+    let top = area.top() + HEADINGS + ROW * number as f32;
+    Rect::from_x_y_ranges(area.x_range(), top..=top + ROW)
+}
+
+/// Paints one line of text at the left of `rect`, truncated to its width.
+fn put(ui: &Ui, rect: Rect, text: &str, color: Color32) {
+    let mut job = LayoutJob::simple_singleline(text.into(), FONT, color);
+    job.wrap = TextWrapping::truncate_at_width(rect.width().max(1.0) + 1.0);
+    let galley = ui.painter().layout_job(job);
+    ui.painter().galley((rect.left_center() - vec2(0.0, galley.size().y / 2.0)).round(), galley, color);
+}
+
+fn number(value: Option<u64>) -> String {
+    value.map_or("-".into(), |value| value.to_string())
+}
+
+fn is_down(row: &Row) -> bool {
+    row.fault == Some("stopped")
+}
+
+/// A killed incarnation may still raise its term, so a peer that is down has the one on its disk.
+fn term(row: &Row) -> Option<u64> {
+    row.persisted.as_ref().filter(|_| is_down(row)).map_or(row.term, |disk| disk.term)
+}
+
+fn role(row: &Row) -> String {
+    match (row.role.as_deref().map(names::name), row.fault) {
+        _ if is_down(row) => "down".into(),
+        (Some(role), Some(_)) => format!("{role}, cut off"),
+        (None, Some(_)) => "cut off".into(),
+        (role, None) => role.unwrap_or("-".into()),
+    }
+}
+
+/// Returns all that is recorded about a peer, for its tooltip.
+fn describe(row: &Row, trace: &Trace) -> String {
+    let mut parts = Vec::from_iter(row.role.as_deref().map(names::name).into_iter().chain(row.fault.map(String::from)));
+    let values = [
+        ("term", row.term),
+        ("commit", row.commit),
+        ("applied", row.applied),
+        ("last index", row.last_index),
+        ("snapshot up to", row.snapshot),
+        ("the leader's nextIndex", row.next_index),
+        ("the leader's matchIndex", row.match_index),
+    ];
+    parts.extend(values.into_iter().filter_map(|(name, value)| Some(format!("{name} {}", value?))));
+    parts.extend(row.vote.as_deref().map(|vote| format!("voted for {}", names::name(vote))));
+    parts.extend(row.persisted.as_ref().map(|disk| {
+        let term = number(disk.term);
+        let last = number(disk.last_index);
+        let vote = names::name(disk.vote.as_deref().unwrap_or("-"));
+        let stale = if disk.is_stale { " (differs from memory)" } else { "" };
+        format!("persisted term {term}, vote {vote} and last index {last}{stale}")
+    }));
+    format!("{}: {}", names::peer(trace, row.peer), parts.join(", "))
 }

@@ -13,7 +13,7 @@ use peerscope_report::words::story::{StepKind, Story};
 use peerscope_trace::model::Trace;
 
 use super::story::{has_changed, headings};
-use crate::control::command::{Command, NAMED};
+use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::comparison::{Page, Position};
 use crate::data::run::Compared;
@@ -112,9 +112,7 @@ fn stepper(ui: &mut Ui, difference: usize, count: usize, commands: &mut Vec<Comm
         ("Next difference", Command::NextDifference, number < count),
     ];
     for (name, command, is_enabled) in buttons {
-        let keys = NAMED.iter().filter(|named| named.command == command).flat_map(|named| named.keys);
-        let hint = String::from_iter(keys.map(|key| ui.ctx().format_shortcut(key)));
-        if ui.add_enabled(is_enabled, Button::new(name).small()).on_hover_text(hint).clicked() {
+        if ui.add_enabled(is_enabled, Button::new(name).small()).clicked() {
             commands.push(command);
         }
     }

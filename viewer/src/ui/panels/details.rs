@@ -1,68 +1,37 @@
-//! The details panel, which describes the selection. For a finding it shows the evidence, and for an event its fields
-//! and related events. If nothing is selected, it summarizes the whole trace.
+//! The answer to the last click. For an event it shows the election, entry, call, wait or hold that the event is part of,
+//! and then its fields. For a finding it shows the evidence.
 
+pub(super) mod answer;
 mod event;
 mod finding;
 mod rows;
-mod run;
 mod statement;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use eframe::egui::{Frame, Id, Margin, Panel, ScrollArea, Ui};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use eframe::egui::{Id, ScrollArea, Ui};
+use peerscope_report::words::answers::{Answer, Answers};
 use peerscope_trace::model::{Dense, EventId};
 
 use self::finding::Proof;
 use super::focus;
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
+use crate::time::clock::Clock;
+use crate::ui::latest::Latest;
 
-/// The share of a column's height that the selected event takes, and its height below the log, in points.
-const EVENT_SHARE: f32 = 0.56;
-const BELOW_LOG: f32 = 136.0;
+/// The selected event, the selected log index and the clock.
+type Question = (EventId, Option<u64>, Clock);
+/// The latest answers, kept between frames.
+type Kept = Arc<Mutex<Latest<Question, Vec<Answer>>>>;
 
 /// Shows the details panel.
 pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    if let (Some(event), None) = (selected(state, loaded), state.finding) {
-        return of_event(ui, event, state, loaded, commands);
-    }
-    pane(ui, state, loaded, commands);
-    scrolled(ui, Id::unique(("details", state.finding)), |ui| contents(ui, state, loaded, commands));
-}
-
-/// Shows only the selected event, for a window whose list of findings has the other details.
-pub(crate) fn of_selected_event(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     match selected(state, loaded) {
         Some(event) => of_event(ui, event, state, loaded, commands),
-        None => _ = ui.weak("Select an event to see its fields."),
-    }
-}
-
-/// Gives the selected event the lower part of a column, so that no list above it can push it out of view.
-fn pane(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    let Some(event) = selected(state, loaded) else { return ui.skip_ahead_auto_ids(1) };
-    let panel =
-        Panel::bottom("selected event").resizable(false).exact_size(ui.available_height().max(0.0) * EVENT_SHARE);
-    let frame = Frame::new().fill(ui.visuals().panel_fill).inner_margin(Margin { top: 6, ..Margin::ZERO });
-    panel.frame(frame).show(ui, |ui| of_event(ui, event, state, loaded, commands));
-}
-
-/// Shows the selected event in a strip, which leaves the log its width.
-pub(crate) fn below_log(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    let (Some(event), true) = (selected(state, loaded), state.settings.details) else { return };
-    Panel::bottom("event below the log").resizable(false).exact_size(BELOW_LOG).show(ui, |ui| {
-        scrolled(ui, Id::unique(("strip", event)), |ui| {
-            loaded.run.facts(|facts| event::strip(ui, facts, event, state, loaded, commands));
-        });
-    });
-}
-
-/// Shows the selected finding, or the summary, in the scroll area of the findings.
-pub(super) fn below_findings(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
-    if state.finding.is_some() || state.event.is_none() {
-        ui.separator();
-        ui.scope(|ui| contents(ui, state, loaded, commands));
-        ui.separator();
+        None => scrolled(ui, Id::unique(("details", state.finding)), |ui| contents(ui, state, loaded, commands)),
     }
 }
 
@@ -75,9 +44,32 @@ fn of_event(ui: &mut Ui, event: EventId, state: &State, loaded: &Loaded, command
         let subject = Id::unique(("statement", event, &step.src));
         return scrolled(ui, subject, |ui| statement::show(ui, &step, event, loaded, commands));
     }
-    scrolled(ui, Id::unique(("event", event)), |ui| {
+    let index = state.selected_index();
+    // An outline has too few events to answer from.
+    let answers = if loaded.is_outline() { Some(Arc::default()) } else { answers(ui, event, index, loaded) };
+    let Some(answers) = answers else { return drop(ui.weak("Computing the answer…")) };
+    scrolled(ui, Id::unique(("event", event, index)), |ui| {
+        ui.scope(|ui| answer::show(ui, &answers, loaded, commands));
+        if !answers.is_empty() {
+            ui.separator();
+        }
         loaded.run.facts(|facts| event::show(ui, facts, event, state, loaded, commands));
     });
+}
+
+/// Returns the answers about `event`, or about the log `index` in its cluster, once they are computed.
+fn answers(ui: &Ui, event: EventId, index: Option<u64>, loaded: &Loaded) -> Option<Arc<Vec<Answer>>> {
+    let question = (event, index, loaded.scene.clock());
+    let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Kept>(Id::unique("answers"))));
+    let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+    let (answered, answers) = kept.of(ui.ctx(), &loaded.run, question, move |facts| {
+        let answers = Answers::new(facts, question.2 == Clock::Simulated);
+        match index.zip(facts.trace().event(event).peer()) {
+            Some((index, peer)) => answers.about_index(peer, index),
+            None => answers.about(event),
+        }
+    })?;
+    (answered == question).then_some(answers)
 }
 
 /// Shows `content`, from its top whenever its `subject` changes.
@@ -107,6 +99,7 @@ fn contents(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let to_witness = before != state.event && state.touched;
     match state.finding.and_then(|place| Some((report?, place, report?.findings.get(place)?))) {
         Some((report, place, note)) => Proof { report, place, note, to_witness }.show(ui, state, loaded, commands),
-        None => run::show(ui, loaded, !state.settings.findings),
+        None if loaded.is_plain_log() => _ = ui.weak("Click a line to see its fields."),
+        None => _ = ui.weak("Click a role, a message, a lock or an entry to see its history."),
     }
 }

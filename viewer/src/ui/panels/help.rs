@@ -2,7 +2,7 @@
 
 use eframe::egui::{Context, Grid, Id, Modal, RichText, ScrollArea};
 
-use crate::control::command::{Command, NAMED, sign};
+use crate::control::command::{self, Command, sign};
 
 /// The mouse gestures. The keyboard shortcuts come from the table of commands.
 const MOUSE: &[(&str, &str)] = &[
@@ -15,12 +15,11 @@ const MOUSE: &[(&str, &str)] = &[
     ("click", "select; on a peer's name, collapse or expand it"),
     ("double click", "zoom to a block or message"),
     ("right click", "list what applies to a row, bar, lane or line"),
-    ("drag a tab", "move it beside or among other tabs"),
     ("drag a peer's name", "move the peer"),
     ("hover", "describe a block, arrow or lane"),
     ("click a value", "go to the statement that wrote it"),
     ("click a source line", "in a simulated run: list and mark its executions"),
-    ("click a heading", "in the statistics: sort by that column"),
+    ("click a heading", "in Calls or Locks: sort by that column"),
     ("drop files or a folder", "open them as one run"),
 ];
 
@@ -63,7 +62,7 @@ pub fn show(context: &Context, commands: &mut Vec<Command>) {
 
 /// Each shortcut and mouse gesture, with its description.
 fn lines(is_mac: bool) -> Vec<(String, &'static str)> {
-    let keys = NAMED.iter().map(|named| {
+    let keys = command::named().map(|named| {
         let keys: Vec<String> = named.keys.iter().map(|key| sign(key, is_mac)).collect();
         (keys.join("   "), named.title)
     });

@@ -12,7 +12,7 @@ use peerscope_trace::model::EventId;
 use peerscope_trace::text::time_of_day::{self, DAY};
 
 use crate::control::bookmarks::Bookmark;
-use crate::control::command::{Command, NAMED, sign};
+use crate::control::command::{self, Command, sign};
 use crate::control::recent::Recent;
 use crate::control::state::{Loaded, State};
 use crate::data::scene::Group;
@@ -148,7 +148,7 @@ pub fn offers(text: &str, state: &State, loaded: Option<&Loaded>, is_mac: bool) 
         words.iter().all(|word| name.contains(word))
     };
     let mut found: Vec<Offer> = loaded.map(|loaded| places(&text, loaded)).unwrap_or_default();
-    let named = NAMED.iter().filter(|named| is_match(named.title) || is_match(named.name));
+    let named = command::named().filter(|named| is_match(named.title));
     found.extend(named.map(|named| Offer {
         title: named.title.to_owned(),
         about: named.keys.first().map_or_else(String::new, |key| sign(key, is_mac)),
@@ -291,7 +291,7 @@ fn lanes(loaded: &Loaded, is_match: &dyn Fn(&str) -> bool) -> Vec<Offer> {
             found.extend(first_of(loaded, lane).map(|event| Offer {
                 title: what.label.clone(),
                 about: group.label.clone(),
-                command: Command::Select(event),
+                command: Command::SelectOnLane { event, lane },
             }));
             if found.len() >= MOST {
                 return found;
@@ -373,7 +373,7 @@ mod tests {
 
     #[test]
     fn without_a_run_only_commands_are_offered() {
-        assert_eq!(offers("", None, false).len(), NAMED.len().min(MOST));
+        assert_eq!(offers("", None, false).len(), command::named().count().min(MOST));
         assert_eq!(offers("term 2", None, false), []);
     }
 }

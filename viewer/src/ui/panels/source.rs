@@ -18,7 +18,7 @@ use crate::data::words::names;
 use crate::input::source::{SourceFile, split};
 
 /// The height of the heading, in points.
-pub(crate) const HEADING: f32 = 18.0;
+const HEADING: f32 = 18.0;
 /// The share of the pane's width that the list of executions takes, unless it is resized, and its least and greatest.
 const LIST: f32 = 0.56;
 const LEAST_LIST: f32 = 0.25;

@@ -1,14 +1,13 @@
-//! The statistics panel. Its pages are the tables of calls, lock holds and lock waits, and their histograms.
+//! The Calls and Locks tabs. Their pages are the tables of calls, lock holds and lock waits, and their histograms.
 
 mod histograms;
 mod operations;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use eframe::egui::{Id, Label, RichText, Ui, UiBuilder, vec2};
+use eframe::egui::{Align, Id, Label, Layout, RichText, Ui, UiBuilder, vec2};
 use peerscope_detect::facts::Facts;
-use peerscope_trace::model::{PeerId, Trace};
-use peerscope_trace::vocabulary::Kind;
+use peerscope_trace::model::PeerId;
 
 use self::operations::Table;
 use super::choice::{self, choice};
@@ -25,28 +24,45 @@ enum Page {
     Histograms,
 }
 
-/// Each page, with its title and its tooltip.
-const PAGES: [(Page, &str, &str); 4] = [
-    (Page::Table(Listing::Calls), "Calls", "How long each RPC and each span took"),
-    (Page::Table(Listing::Holds), "Lock holds", "Which task held which lock, and for how long"),
-    (Page::Table(Listing::Waits), "Lock waits", "Which task waited for which lock, and for how long"),
-    (Page::Histograms, "Histograms", "The distribution of these durations, and the most contended locks"),
-];
+/// What a tab is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Topic {
+    Calls,
+    Locks,
+}
+
+impl Topic {
+    /// Each page, with its title and its tooltip.
+    fn pages(self) -> &'static [(Page, &'static str, &'static str)] {
+        match self {
+            Topic::Calls => &[
+                (Page::Table(Listing::Calls), "All", "How long each RPC and each span took"),
+                (Page::Table(Listing::FailedCalls), "Failed", "The RPCs that got no reply, and why"),
+                (Page::Histograms, "Histogram", "The distribution of the durations of RPCs"),
+            ],
+            Topic::Locks => &[
+                (Page::Table(Listing::Holds), "Holds", "Which task held which lock, and for how long"),
+                (Page::Table(Listing::Waits), "Waits", "Which task waited for which lock, and for how long"),
+                (Page::Histograms, "Contention", "The most contended locks, and the distribution of holds and waits"),
+            ],
+        }
+    }
+}
 
 /// What the panel keeps between frames.
 #[derive(Default)]
 struct Kept {
-    /// `None` until the user chooses.
-    page: Option<Page>,
-    order: Order,
+    /// The index of the open page.
+    page: usize,
+    /// `None` until the user clicks a heading.
+    order: Option<Order>,
     /// The terms of the run.
     terms: Latest<(), Vec<u64>>,
     durations: Latest<(Listing, Wish, Order), Durations>,
     statistics: Latest<Wish, Statistics>,
 }
 
-/// Shows the statistics panel.
-pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+pub(crate) fn show(ui: &mut Ui, topic: Topic, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     if loaded.is_outline() {
         ui.weak(match loaded.is_given_up() {
             true => "the events could not be read",
@@ -54,37 +70,49 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
         });
         return;
     }
-    let kept =
-        ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Kept>>>(Id::unique("statistics"))));
+    let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Arc<Mutex<Kept>>>(Id::unique(topic))));
     let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
     let spacing = ui.spacing_mut();
     spacing.item_spacing = vec2(4.0, 3.0);
     spacing.button_padding = vec2(6.0, 1.0);
     spacing.interact_size.y = 18.0;
-    match kept.choose_page(ui, loaded.run.trace()) {
+    // The line never wraps, and a line that is too long must not widen the table below it.
+    let (_, area) = ui.allocate_space(vec2(ui.available_width(), ui.spacing().interact_size.y));
+    let line = &mut ui.new_child(UiBuilder::new().max_rect(area).layout(Layout::left_to_right(Align::Center)));
+    let page = kept.choose_page(line, topic);
+    kept.choices(line, state, loaded, commands);
+    let status = match page {
         Page::Table(listing) => kept.table(ui, state, loaded, listing, commands),
-        Page::Histograms => kept.histograms(ui, state, loaded, commands),
-    }
+        Page::Histograms => kept.histograms(ui, topic, state, loaded, commands),
+    };
+    line.add(Label::new(RichText::new(status).size(12.0).weak()).truncate());
 }
 
 impl Kept {
     /// Shows the titles of the pages, and returns the open one.
-    fn choose_page(&mut self, ui: &mut Ui, trace: &Trace) -> Page {
-        let open = self.page.unwrap_or_else(|| first_page(trace));
-        ui.horizontal(|ui| {
-            for (page, title, about) in PAGES {
-                if ui.selectable_label(page == open, RichText::new(title).size(12.0)).on_hover_text(about).clicked() {
-                    self.page = Some(page);
-                    self.order = Order::default();
-                    ui.ctx().request_repaint();
-                }
+    fn choose_page(&mut self, ui: &mut Ui, topic: Topic) -> Page {
+        for (index, (_, title, about)) in topic.pages().iter().enumerate() {
+            if ui.selectable_label(index == self.page, RichText::new(*title).size(12.0)).on_hover_text(*about).clicked()
+            {
+                self.page = index;
+                self.order = None;
+                ui.ctx().request_repaint();
             }
-        });
-        open
+        }
+        ui.add_space(12.0);
+        topic.pages()[self.page].0
     }
 
-    fn table(&mut self, ui: &mut Ui, state: &State, loaded: &Loaded, listing: Listing, commands: &mut Vec<Command>) {
-        let wanted = (listing, wished(state, loaded), self.order);
+    /// Shows a table, and returns its status.
+    fn table(
+        &mut self,
+        ui: &mut Ui,
+        state: &State,
+        loaded: &Loaded,
+        listing: Listing,
+        commands: &mut Vec<Command>,
+    ) -> String {
+        let wanted = (listing, wished(state, loaded), self.order.unwrap_or(listing.first_order()));
         let (_, wish, order) = wanted.clone();
         let list = move |facts: &Facts<'_>| Durations::new(facts, listing, &wish, order);
         let listed = self.durations.of(ui.ctx(), &loaded.run, wanted.clone(), list);
@@ -92,66 +120,60 @@ impl Kept {
             Some((key, durations)) if *key == wanted => summary(listing, durations),
             _ => "sorting…".to_owned(),
         };
-        self.choices(ui, state, loaded, &status, commands);
         // Until the new rows are ready, the previous ones stay, unless they belong to another page.
         if let Some(((shown, _, order), durations)) = listed
             && shown == listing
             && let Some(column) = (Table { state, loaded, listing, order, durations: &durations }).show(ui, commands)
         {
-            self.order = self.order.after_click(column);
+            self.order = Some(wanted.2.after_click(column));
             ui.ctx().request_repaint();
         }
+        status
     }
 
-    fn histograms(&mut self, ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
+    /// Shows the histograms, and returns their status.
+    fn histograms(
+        &mut self,
+        ui: &mut Ui,
+        topic: Topic,
+        state: &State,
+        loaded: &Loaded,
+        commands: &mut Vec<Command>,
+    ) -> String {
         let wanted = wished(state, loaded);
         let wish = wanted.clone();
         let count = move |facts: &Facts<'_>| Statistics::new(facts, &wish);
         let counted = self.statistics.of(ui.ctx(), &loaded.run, wanted.clone(), count);
         let is_ready = counted.as_ref().is_some_and(|(wish, _)| *wish == wanted);
-        self.choices(ui, state, loaded, if is_ready { "" } else { "counting…" }, commands);
         if let Some((_, statistics)) = counted {
-            histograms::show(ui, state, loaded, &statistics, commands);
+            histograms::show(ui, topic, state, loaded, &statistics, commands);
         }
+        if is_ready { String::new() } else { "counting…".to_owned() }
     }
 
-    /// Shows the drop-down filters for the time range, the peer and the term, and then `status`.
-    ///
-    /// The line never wraps: a click on a row may narrow the panel, and the rows must stay under the pointer.
-    fn choices(&mut self, ui: &mut Ui, state: &State, loaded: &Loaded, status: &str, commands: &mut Vec<Command>) {
+    /// Shows the drop-down filters for the time range, the peer and the term.
+    fn choices(&mut self, ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
         let terms = self.terms.of(ui.ctx(), &loaded.run, (), |facts| Vec::from_iter(facts.trace().terms()));
         let terms = terms.map(|(_, terms)| terms).unwrap_or_default();
         let now = state.counted;
-        let line = |ui: &mut Ui| {
-            if let Some(is_visible) = choose_range(ui, state) {
-                commands.push(Command::Count(Counted { is_visible, ..now }));
-            }
-            if let Some(peer) = choose_peer(ui, state, loaded) {
-                commands.push(Command::Count(Counted { peer, ..now }));
-            }
-            if let Some(term) = choice::term(ui, now.term, &terms) {
-                commands.push(Command::Count(Counted { term, ..now }));
-            }
-            ui.add_space(4.0);
-            ui.add(Label::new(RichText::new(status).size(12.0).weak()).truncate());
-        };
-        // Otherwise a line that is too long would widen the table below it.
-        let size = vec2(ui.available_width(), ui.spacing().interact_size.y);
-        let (_, area) = ui.allocate_space(size);
-        ui.new_child(UiBuilder::new().max_rect(area)).horizontal(line);
+        if let Some(is_visible) = choose_range(ui, state) {
+            commands.push(Command::Count(Counted { is_visible, ..now }));
+        }
+        if let Some(peer) = choose_peer(ui, state, loaded) {
+            commands.push(Command::Count(Counted { peer, ..now }));
+        }
+        if let Some(term) = choice::term(ui, now.term, &terms) {
+            commands.push(Command::Count(Counted { term, ..now }));
+        }
+        ui.add_space(4.0);
     }
-}
-
-/// The calls, unless the run has only locks.
-fn first_page(trace: &Trace) -> Page {
-    let has_calls = trace.count_of(&[Kind::RpcSend, Kind::RpcRecv, Kind::SpanEnter]) > 0;
-    Page::Table(if has_calls || trace.locks().is_empty() { Listing::Calls } else { Listing::Holds })
 }
 
 /// "1 204 calls, 3 unfinished".
 fn summary(listing: Listing, durations: &Durations) -> String {
     let thing = match listing {
         Listing::Calls => "call",
+        Listing::FailedCalls => "failed call",
         Listing::Holds => "hold",
         Listing::Waits => "wait",
     };

@@ -4,8 +4,7 @@
 //! much as twenty. An egui scroll area would be 180 million points high, and its `f32` offset would move in steps of 16
 //! points.
 //!
-//! The list scrolls to the marked time, or else the selected event, or else the first event that the selected finding
-//! cites. If these are out of view on the timeline, it scrolls to the start of the visible range. The wheel and the
+//! The list scrolls to the cursor. Without one, it scrolls to the start of the visible range. The wheel and the
 //! scroll bar move it freely until one of these changes.
 
 use eframe::egui::{
@@ -17,7 +16,6 @@ use peerscope_trace::model::{Dense, EventId};
 
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
-use crate::control::view::View;
 use crate::render::colors::Palette;
 use crate::time::timescale::Span;
 use crate::ui::right_click::{self, Target};
@@ -40,6 +38,15 @@ pub(super) struct List<'l>(pub(super) Option<&'l [EventId]>);
 impl List<'_> {
     fn event(self, row: usize) -> EventId {
         self.0.map_or(EventId(row as u32), |events| events[row])
+    }
+
+    /// The first row after the cursor, if the user has put that on a time.
+    pub(super) fn row_after_cursor(self, state: &State, loaded: &Loaded) -> Option<usize> {
+        // A selected event has its own row, unless the cursor has moved on from it.
+        let at = state.cursor_place(loaded).filter(|_| state.moment.is_some() || state.event.is_none())?;
+        let last = state.cursor(loaded)?;
+        let is_before_all = loaded.scene.times(loaded.run.trace()).at(last) > at;
+        Some(if is_before_all { 0 } else { self.row(EventId(last.0 + 1)) })
     }
 
     /// The row of `event`, or of the next one that is listed.
@@ -161,6 +168,12 @@ impl Rows {
         self.lines().map(move |(row, area)| (list.event(row), area))
     }
 
+    /// Where `row` begins, if that is in view. It may be the one after the last.
+    pub(super) fn top_of(&self, row: usize) -> Option<f32> {
+        let top = self.lines().find(|(other, _)| *other == row).map(|(_, area)| area.top());
+        top.or_else(|| self.lines().last().filter(|(last, _)| last + 1 == row).map(|(_, area)| area.bottom()))
+    }
+
     /// The indexes of the visible rows, each with its rectangle.
     pub(super) fn lines(&self) -> impl Iterator<Item = (usize, Rect)> {
         self.visible.iter().copied()
@@ -194,23 +207,22 @@ impl Place {
         }
     }
 
-    /// Scrolls to the marked time, or else to the selected event or the selected finding's first witness. An event
-    /// counts only if it `is_new` or in the visible range. The fallback is the start of that range.
+    /// Scrolls to the cursor, or else to the selected event. That counts only if it `is_new` or in the
+    /// visible range. The fallback is the start of that range.
     fn settle(&mut self, loaded: &Loaded, state: &State, list: List<'_>, extent: &Extent<'_>, is_new: bool) {
         let trace = loaded.run.trace();
         let seen = |event: &EventId| {
             (event.0 as usize) < trace.len() && (is_new || state.view.contains(loaded.scene.times(trace).at(*event)))
         };
-        let witness = || {
-            let finding = loaded.report.as_ref()?.findings.get(state.finding?)?;
-            finding.witnesses.first().map(|witness| EventId(witness.event))
-        };
-        match state.event.or_else(witness).filter(seen).filter(|_| state.moment.is_none()) {
+        match state.event.filter(seen).filter(|_| state.moment.is_none()) {
             Some(event) if extent.shows(self.first, list.row(event)) => {}
             Some(event) => self.first = extent.first_up_to(list.row(event), 0.6),
             None if state.at_end => self.first = extent.len,
             None => {
-                self.first = list.row(loaded.scene.times(trace).first_since(state.moment.unwrap_or(state.view.begin)))
+                self.first = match list.row_after_cursor(state, loaded) {
+                    Some(row) => extent.first_up_to(row, 0.6),
+                    None => list.row(loaded.scene.times(trace).first_since(state.view.begin)),
+                }
             }
         }
         self.rest = 0.0;
@@ -273,10 +285,8 @@ impl Row<'_> {
             Some(visuals.widgets.hovered.weak_bg_fill)
         } else if self.state.range.is_some_and(|range| (range.begin..=range.end).contains(&at)) {
             Some(Palette::of(visuals).range())
-        } else if self.state.main_view(self.loaded) == View::Log {
-            None
         } else {
-            self.state.view.contains(at).then_some(visuals.faint_bg_color)
+            None
         };
         if let Some(fill) = fill {
             ui.painter().rect_filled(area, CornerRadius::ZERO, fill);

@@ -1,12 +1,12 @@
-//! The part of the filter that is above the main view: a toggle with a count for each peer and topic, the choice of a
-//! term, and why nothing matches. Above the log, it also has the log's switches.
+//! The log's choices, beside its tab: the term, and a popup with the log's switches and a toggle with a count for each
+//! peer and topic.
 
 use eframe::egui::text::LayoutJob;
-use eframe::egui::{Button, FontId, RichText, ScrollArea, Stroke, TextFormat, Ui, vec2};
+use eframe::egui::{Button, FontId, Popup, PopupCloseBehavior, RichText, ScrollArea, Stroke, TextFormat, Ui, vec2};
 use peerscope_trace::model::Dense;
 
-use super::{choice, search};
-use crate::analysis::filter::{Facet, Filtered, Toggle};
+use super::choice;
+use crate::analysis::filter::{Facet, Filtered, Log, Toggle};
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
@@ -14,45 +14,64 @@ use crate::render::colors::Palette;
 
 /// The most toggles of one kind. A query reaches the others.
 const MAX_TOGGLES: usize = 60;
-/// The toggles scroll if they need more than this share of the window's height.
-const MAX_SHARE: f32 = 0.2;
+/// The width of the popup, and the height from which it scrolls, in points.
+const WIDTH: f32 = 440.0;
+const HEIGHT: f32 = 260.0;
 const TEXT: f32 = 12.0;
 
-/// `has_log` is whether a log can be seen.
-pub(crate) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, has_log: bool, commands: &mut Vec<Command>) {
+/// Adds the buttons, from right to left.
+pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Command>) {
     let Some(filtered) = &loaded.filtered else { return };
-    let spacing = ui.spacing_mut();
-    (spacing.item_spacing, spacing.button_padding, spacing.interact_size.y) = (vec2(4.0, 3.0), vec2(6.0, 1.0), 18.0);
-    let counts_lines = has_log && state.shows_own_lines(loaded);
-    let height = ui.ctx().content_rect().height() * MAX_SHARE;
-    ScrollArea::vertical().max_height(height).min_scrolled_height(height).auto_shrink([false, true]).show(ui, |ui| {
-        ui.horizontal_wrapped(|ui| {
-            if has_log {
-                scope(ui, filtered, counts_lines, commands);
-                columns(ui, state, commands);
-            }
-            if let Some(term) = choice::term(ui, state.filter.term, &filtered.terms) {
-                commands.push(Command::KeepTerm(term));
-            }
-            ui.add_space(12.0);
-            row(ui, state, filtered, Facet::Peer, counts_lines, commands);
-        });
-        ui.horizontal_wrapped(|ui| row(ui, state, filtered, Facet::Topic, counts_lines, commands));
+    let button =
+        ui.button(RichText::new("Lines ▾").size(TEXT)).on_hover_text("Choose the peers, topics and events to list");
+    Popup::from_toggle_button_response(&button).close_behavior(PopupCloseBehavior::CloseOnClickOutside).show(|ui| {
+        ui.set_width(WIDTH);
+        // Without a least height, the popup would not grow with its content.
+        let area = ScrollArea::vertical().max_height(HEIGHT).min_scrolled_height(HEIGHT);
+        area.show(ui, |ui| switches(ui, state, loaded, filtered, commands));
     });
-    if let Some(hint) = &filtered.hint {
-        search::problem(ui, hint);
+    if let Some(term) = choice::term(ui, state.filter.term, &filtered.terms) {
+        commands.push(Command::KeepTerm(term));
     }
-    ui.add_space(2.0);
+    if let Some(log) = state.log(loaded) {
+        hiding(ui, state, log, commands);
+    }
 }
 
-/// Shows the choice between the user's lines and all events.
-fn scope(ui: &mut Ui, filtered: &Filtered, is_own: bool, commands: &mut Vec<Command>) {
+/// Offers to hide the lines like the selected one, or else to show those that are hidden.
+fn hiding(ui: &mut Ui, state: &State, log: &Log, commands: &mut Vec<Command>) {
+    let is_line_selected = state.event.is_some_and(|event| log.events.binary_search(&event).is_ok());
+    let (title, command) = match log.hidden {
+        _ if is_line_selected => ("Hide lines like this".to_owned(), Command::HideAlike),
+        0 => return,
+        hidden => (format!("Show {} hidden", names::grouped(hidden)), Command::ShowHiddenLines),
+    };
+    if ui.link(RichText::new(title).size(TEXT)).clicked() {
+        commands.push(command);
+    }
+}
+
+fn switches(ui: &mut Ui, state: &State, loaded: &Loaded, filtered: &Filtered, commands: &mut Vec<Command>) {
+    let spacing = ui.spacing_mut();
+    (spacing.item_spacing, spacing.button_padding, spacing.interact_size.y) = (vec2(4.0, 5.0), vec2(6.0, 1.0), 18.0);
+    let counts_lines = state.shows_printed_lines(loaded);
+    ui.horizontal_wrapped(|ui| {
+        scope(ui, filtered, counts_lines, commands);
+        columns(ui, state, commands);
+    });
+    for facet in [Facet::Peer, Facet::Topic] {
+        ui.horizontal_wrapped(|ui| row(ui, state, filtered, facet, counts_lines, commands));
+    }
+}
+
+/// Shows the choice between the lines that `--log` prints and all events.
+fn scope(ui: &mut Ui, filtered: &Filtered, is_printed: bool, commands: &mut Vec<Command>) {
     for (title, log, is_on) in
-        [("Your lines", &filtered.own_lines, is_own), ("All events", &filtered.all_lines, !is_own)]
+        [("Printed lines", &filtered.printed_lines, is_printed), ("All events", &filtered.all_lines, !is_printed)]
     {
         let text = RichText::new(format!("{title} ({})", names::grouped(log.events.len()))).size(TEXT);
-        if ui.selectable_label(is_on, text).on_hover_text("Choose what the log lists (Shift+L)").clicked() && !is_on {
-            commands.push(Command::ToggleOwnLines);
+        if ui.selectable_label(is_on, text).on_hover_text("Choose what the log lists").clicked() && !is_on {
+            commands.push(Command::TogglePrintedLines);
         }
     }
     ui.add_space(12.0);
@@ -61,9 +80,9 @@ fn scope(ui: &mut Ui, filtered: &Filtered, is_own: bool, commands: &mut Vec<Comm
 /// Shows the choice between one column and a column for each peer.
 fn columns(ui: &mut Ui, state: &State, commands: &mut Vec<Command>) {
     for (title, is_merged) in [("Column per peer", false), ("One column", true)] {
-        let is_on = is_merged == state.tabs.is_log_merged;
+        let is_on = is_merged == state.settings.is_log_merged;
         let label = ui.selectable_label(is_on, RichText::new(title).size(TEXT));
-        if label.on_hover_text("Choose how the log is laid out (Alt+L)").clicked() && !is_on {
+        if label.on_hover_text("Choose how the log is laid out").clicked() && !is_on {
             commands.push(Command::ToggleColumns);
         }
     }

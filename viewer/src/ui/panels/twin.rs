@@ -1,4 +1,4 @@
-//! The banner of a flaky failure, with the choice that decides it.
+//! The cause of a flaky failure, with the choice that decides it.
 
 use eframe::egui::Ui;
 use peerscope_report::report::search::Entry;
@@ -13,7 +13,7 @@ const MAX_TEXT: usize = 400;
 pub(crate) fn cause(ui: &mut Ui, flaky: &Flaky, entry: Option<&Entry>) {
     let choice = names::safe(&flaky.cause.headline(), MAX_TEXT);
     let headline = entry.map_or(choice.clone(), |entry| names::safe(&entry.headline, MAX_TEXT));
-    prose::label(ui, &headline, 14.0, ui.visuals().strong_text_color());
+    prose::label(ui, &headline, 13.0, ui.visuals().strong_text_color());
     if headline != choice {
         let trigger = format!("Trigger: {}", names::safe(&flaky.cause.text, MAX_TEXT));
         prose::label(ui, &trigger, 12.0, ui.visuals().weak_text_color());

@@ -28,15 +28,18 @@ fn field() -> Id {
 pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
     let (gutter, overview) = (timeline.parts.gutter, timeline.parts.overview);
     let corner = Rect::from_min_max(gutter.min, pos2(gutter.right() - 1.0, overview.bottom()));
-    let corner = corner.shrink2(vec2(6.0, 1.0));
-    let mut ui = ui.new_child(UiBuilder::new().max_rect(corner).layout(Layout::top_down(Align::LEFT)));
+    let corner = corner.shrink2(vec2(4.0, 0.0));
+    // The count of hidden lanes lies over the start of the overview.
+    let corner = Rect::from_min_max(corner.min, pos2(overview.right(), corner.bottom()));
+    let mut ui = ui.new_child(UiBuilder::new().max_rect(corner).layout(Layout::left_to_right(Align::TOP)));
     let spacing = ui.spacing_mut();
-    (spacing.item_spacing.y, spacing.interact_size.y, spacing.button_padding) = (1.0, 16.0, vec2(4.0, 0.0));
+    (spacing.item_spacing.y, spacing.interact_size.y, spacing.button_padding) =
+        (1.0, overview.height(), vec2(4.0, 0.0));
     find(timeline, &mut ui, commands);
     let hidden = timeline.state.layout.hidden();
     if hidden > 0 {
         let chip = RichText::new(format!("{} hidden", names::count(hidden, "lane"))).size(FONT_SIZE);
-        let chip = ui.add(Button::new(chip).truncate()).on_hover_text("Show all lanes (Shift+X)");
+        let chip = ui.add(Button::new(chip).truncate()).on_hover_text("Show all lanes");
         if chip.clicked() {
             commands.push(Command::ShowAllLanes);
         }
@@ -50,14 +53,18 @@ fn find(timeline: &Timeline<'_>, ui: &mut Ui, commands: &mut Vec<Command>) {
     let has_focus = ui.memory(|memory| memory.has_focus(id));
     if !has_focus && text.is_empty() {
         let button = Button::new(RichText::new("Filter lanes…").size(FONT_SIZE).color(timeline.palette.text_weak()));
-        let button = ui.add(button.frame(false)).on_hover_text("Filter lanes by name (V)");
+        let button = ui.add(button.frame(false)).on_hover_text("Filter lanes by name");
         if button.clicked() {
             commands.push(Command::AskForLanes);
         }
         return;
     }
     let is_canceled = has_focus && ui.input_mut(|input| input.consume_key(Modifiers::NONE, Key::Escape));
-    let edit = TextEdit::singleline(&mut text).id(id).char_limit(MOST_LETTERS).desired_width(f32::INFINITY);
+    let edit = TextEdit::singleline(&mut text)
+        .id(id)
+        .char_limit(MOST_LETTERS)
+        .margin(vec2(4.0, 0.0))
+        .desired_width(timeline.parts.gutter.width() - 16.0);
     let edit = ui.add(edit.font(FontId::proportional(FONT_SIZE)).hint_text("raft  -ticker"));
     edit.widget_info(|| WidgetInfo::labeled(Role::TextInput, true, "lane filter"));
     if edit.has_focus() {

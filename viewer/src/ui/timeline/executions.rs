@@ -49,8 +49,8 @@ pub(super) fn on_peers(timeline: &Timeline<'_>, ui: &Ui, commands: &mut Vec<Comm
     for row in state.layout.visible(state.scroll, state.scroll + f64::from(strip.height())) {
         let RowOf::Group(group) = row.of else { continue };
         let group = &loaded.scene.groups[group];
-        // The group of the tests has no peer either.
-        if matches!(loaded.scene.lanes[group.lanes.start].subject, Subject::Test(_)) {
+        // The groups of the tests and of the leaders have no peer either.
+        if matches!(loaded.scene.lanes[group.lanes.start].subject, Subject::Test(_) | Subject::Leaders) {
             continue;
         }
         let Some(own) = executions.by_peer.get(&group.peer) else { continue };

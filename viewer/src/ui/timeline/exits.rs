@@ -56,22 +56,21 @@ fn messages(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, picture: &Pictu
         let free = places.into_iter().find(is_free);
         if let Some(rect) = free.or_else(|| Some(places[0]).filter(|rect| is_wanted && strip.contains_rect(*rect))) {
             taken.push(rect);
-            let colors = (palette.fate(arrow.fate), palette.background().gamma_multiply(0.92));
+            let colors = (palette.text_weak(), palette.background());
             link(timeline, ui, painter, rect, &text, colors, exit.event, commands);
         }
     }
 }
 
-/// The label of an exit: "→ handler (12) of peer 2, 12 ms later", or "→ peer 2" for a hidden lane.
+/// The label of an exit: "→ peer 2, 12 ms later", or "→ peer 2" for a hidden lane.
 fn exit_label(timeline: &Timeline<'_>, arrow: &Arrow, exit: &Exit) -> Option<String> {
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
-    let route = scene.route(arrow.route)?;
+    let route = &scene.routes[arrow.id.0];
     if let Some(cut) = arrow.cut {
-        let more = (arrow.piece.count - 1).saturating_add(arrow.others);
-        return Some(words::leg_cut(trace, cut.event, cut.is_sender, route.from == route.to, more));
+        return Some(words::leg_cut(trace, cut.event, cut.is_sender, route.from == route.to));
     }
-    let leg = route.legs.get(arrow.piece.first as usize)?;
-    Some(timeline.loaded.run.facts(|facts| words::leg_exit(facts, scene.clock_times(trace), leg, exit.event)))
+
+    Some(timeline.loaded.run.facts(|facts| words::leg_exit(facts, scene.clock_times(trace), arrow.leg, exit.event)))
 }
 
 /// Whether a label at `words` would cover a block that has its own label.
@@ -139,6 +138,7 @@ fn link(
     let galley = painter.layout_no_wrap(text.to_owned(), FontId::proportional(11.0), color);
     painter.galley(rect.shrink2(vec2(4.0, 1.0)).min.round(), galley, color);
     if response.on_hover_cursor(CursorIcon::PointingHand).clicked() {
-        commands.push(Command::Select(event));
+        let lane = timeline.loaded.scene.lane_of(timeline.loaded.run.trace(), event);
+        commands.extend(lane.map(|lane| Command::SelectOnLane { event, lane }));
     }
 }

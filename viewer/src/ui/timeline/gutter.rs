@@ -9,28 +9,36 @@ use eframe::egui::{
 
 use super::{Timeline, clipped, dragging, menu, moment};
 use crate::control::command::Command;
-use crate::data::lane::{Look, Place, Subject};
+use crate::control::state::Loaded;
+use crate::data::lane::{Lane, Place, Subject};
 use crate::data::words;
-use crate::render::layout::{HEADING, RowOf, extent, middle};
+use crate::render::layout::{HEADING, RowOf, extent, has_points_below};
 use crate::render::paint::Canvas;
 use crate::render::picture::{Picture, Row};
 use crate::time::axis::Axis;
 
-/// The default width, in points.
-const WIDTH: f32 = 180.0;
-/// The maximum default share of a narrow timeline, and the minimum width in points.
-const SHARE: f32 = 0.28;
-const LEAST: f32 = 80.0;
+/// The default share of the window's width: for peers, whose names are short, and for tasks and locks.
+const SHARE_FOR_PEERS: f32 = 0.08;
+const SHARE_FOR_TASKS: f32 = 0.14;
+/// The range of the default width, in points. The user may drag it down to the first.
+const LEAST: f32 = 96.0;
+const MOST: f32 = 220.0;
+/// The left margin of a name, in points.
+const INDENT: f32 = 18.0;
 /// The tooltip of the axis caption.
 const NEXT: &str = "Click to switch the axis: real, simulated, compressed or causal";
 /// How wide the edge is that can be dragged.
 const EDGE: f32 = 6.0;
 
 /// Returns the gutter's width within `all`, and lets the user drag its edge.
-pub(super) fn width(ui: &mut Ui, all: Rect) -> f32 {
+pub(super) fn width(ui: &mut Ui, all: Rect, loaded: &Loaded) -> f32 {
     let id = ui.scope_id().with("gutter width");
     let most = (all.width() * 0.5).max(LEAST);
-    let mut width = ui.data(|data| data.get_temp(id)).unwrap_or((all.width() * SHARE).min(WIDTH)).clamp(LEAST, most);
+    let share = if loaded.run.trace().peers().is_empty() { SHARE_FOR_TASKS } else { SHARE_FOR_PEERS };
+    let mut width = ui
+        .data(|data| data.get_temp(id))
+        .unwrap_or((ui.ctx().content_rect().width() * share).min(MOST))
+        .clamp(LEAST, most);
     let edge = Rect::from_center_size(pos2(all.left() + width, all.center().y), vec2(EDGE, all.height()));
     let response =
         ui.interact(edge, id.with("edge"), Sense::drag()).on_hover_and_drag_cursor(CursorIcon::ResizeHorizontal);
@@ -46,9 +54,8 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, picture: &Picture, comm
     let (gutter, palette) = (timeline.parts.gutter, timeline.palette);
     let painter = ui.painter_at(gutter);
     let mut ground = Canvas::new(&painter);
-    ground.rect(gutter, palette.panel());
-    ground.vertical(gutter.right() - 1.0, gutter.y_range(), 1.0, palette.border());
-    ground.horizontal(gutter.x_range(), timeline.parts.strip.top() - 1.0, 1.0, palette.border());
+    ground.rect(gutter, palette.background());
+    ground.horizontal(gutter.x_range(), timeline.parts.strip.top() - 1.0, 1.0, palette.separator());
     ground.paint(&painter);
     axis(timeline, ui, &painter, commands);
     let rows = Rect::from_min_max(pos2(gutter.left(), timeline.parts.strip.top()), gutter.max);
@@ -59,7 +66,15 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &mut Ui, picture: &Picture, comm
         match row.of {
             // The sticky heading is drawn after this loop.
             RowOf::Group(group) if sticky.is_some_and(|(of, _)| of == group) => {}
-            RowOf::Group(group) => heading(timeline, ui, &painter, group, rect, rows, commands),
+            RowOf::Group(group) => {
+                heading(timeline, ui, &painter, group, rect, rows, commands);
+                if let Some(band) = timeline.state.layout.lane_on(row.of) {
+                    let node = ui.interact(rect.intersect(rows), ui.scope_id().with(("band", band)), Sense::hover());
+                    node.widget_info(|| {
+                        WidgetInfo::labeled(Role::Label, true, accessible_label(timeline, picture, band))
+                    });
+                }
+            }
             RowOf::Lane(lane) => name(timeline, ui, &painter, picture, row, lane, rect, rows, commands),
         }
     }
@@ -87,7 +102,8 @@ fn axis(timeline: &Timeline<'_>, ui: &Ui, painter: &Painter, commands: &mut Vec<
     let whole = written(words);
     let is_narrow = whole.size().x + 14.0 > timeline.parts.gutter.width();
     let galley = if is_narrow { written(shown.brief()) } else { whole };
-    let place = Align2::RIGHT_CENTER.anchor_size(pos2(axis.left() - 10.0, axis.center().y), galley.size());
+    let place =
+        Align2::LEFT_CENTER.anchor_size(pos2(timeline.parts.gutter.left() + 8.0, axis.center().y), galley.size());
     let response = ui.interact(place.expand(4.0), ui.scope_id().with("axis"), Sense::click());
     response.widget_info(|| WidgetInfo::labeled(Role::Button, true, format!("time axis: {words}")));
     if response.hovered() {
@@ -107,7 +123,7 @@ pub(super) fn sticky(timeline: &Timeline<'_>, picture: &Picture, top: f32) -> Op
     let first = picture.rows.first().filter(|row| row.top < top || matches!(row.of, RowOf::Lane(_)))?;
     let scene = &timeline.loaded.scene;
     let group = match first.of {
-        RowOf::Group(group) if timeline.state.collapsed.contains(&group) => return None,
+        RowOf::Group(_) if timeline.state.layout.is_folded(first.of) => return None,
         RowOf::Group(group) => group,
         RowOf::Lane(lane) => scene.groups.partition_point(|group| group.lanes.end <= lane),
     };
@@ -124,32 +140,73 @@ fn heading(
     rows: Rect,
     commands: &mut Vec<Command>,
 ) {
-    let Some(what) = timeline.loaded.scene.groups.get(group) else { return };
+    let scene = &timeline.loaded.scene;
     let palette = timeline.palette;
+    let row = RowOf::Group(group);
+    let Some(what) = scene.groups.get(group) else { return };
     let is_open = !timeline.state.collapsed.contains(&group);
+    let band = timeline.state.layout.lane_on(row).map(|lane| &scene.lanes[lane]);
+    let is_one_test = what.lanes.len() == 1 || timeline.state.arranged.test.is_some();
+    let name = if timeline.state.arranged.test.is_some() { &what.name } else { &what.label };
+    let (label, can_open) = match band.map(|band| band.subject) {
+        Some(Subject::Test(_)) if is_one_test => ("test", false),
+        Some(Subject::Role(_)) | None => (name.as_str(), true),
+        Some(_) => (name.as_str(), what.lanes.len() > 1),
+    };
     let response = ui.interact(rect.intersect(rows), ui.scope_id().with(("group", group)), Sense::click_and_drag());
     response
         .widget_info(|| WidgetInfo::selected(Role::DisclosureTriangle, true, is_open, format!("group {}", what.label)));
+    // A sticky heading is lower than its row, and has only the name.
+    let band = band.filter(|_| timeline.state.layout.place_of(row).is_some_and(|row| row.height == rect.height()));
+    let room = |(top, bottom): (f32, f32)| {
+        Rect::from_x_y_ranges(rect.left() + INDENT..=rect.right(), rect.top() + top..=rect.top() + bottom)
+    };
+    let title = room(band.map_or((0.0, rect.height()), |band| extent(band, Place::Main, rect.height())));
     let mut canvas = Canvas::new(painter);
-    canvas.rect(rect, if response.hovered() { palette.hovered() } else { palette.raised() });
-    // The lower part shows the peer's log progress.
-    let (title, below) = rect
-        .split_top_bottom_at_y(rect.top() + 2.0 * middle(&timeline.loaded.scene, RowOf::Group(group), rect.height()));
-    triangle(&mut canvas, pos2(rect.left() + 12.0, title.center().y), is_open, palette.text_weak());
+    canvas.rect(rect, if response.hovered() && can_open { palette.hovered() } else { palette.background() });
+    if can_open {
+        triangle(&mut canvas, pos2(rect.left() + 9.0, title.center().y), is_open, palette.text_weak());
+    }
     canvas.paint(painter);
-    let room = |rect: Rect| Rect::from_min_max(pos2(rect.left() + 22.0, rect.top()), rect.max);
-    let label = if timeline.state.arranged.test.is_some() { &what.name } else { &what.label };
-    text(painter, room(title), label, 13.0, palette.text_strong());
-    let band = timeline.state.layout.lane_on(RowOf::Group(group)).filter(|_| below.height() > 0.0);
-    let below = below.with_max_y(below.bottom().min(below.top() + HEADING));
-    if let Some(levels) = band.and_then(|lane| levels(timeline, lane)) {
-        text(painter, room(below), &levels, 10.0, palette.text_weak());
+    text(painter, title, label, 13.0, palette.text_strong());
+    for (caption, edges) in band.map_or_else(Vec::new, |band| captions(band, rect.height(), is_open)) {
+        text(painter, room(edges), caption, 10.0, palette.text_weak());
     }
     focus(painter, &response, rect, palette.accent());
     dragging::on(timeline, ui, group, &response, commands);
-    menu::show(timeline, &response, RowOf::Group(group), commands);
-    if response.on_hover_cursor(CursorIcon::PointingHand).clicked() {
+    menu::show(timeline, &response, row, commands);
+    let response = response.on_hover_ui_at_pointer(|ui| {
+        ui.strong(clipped(what.label.clone()));
+        band.into_iter().for_each(|band| drop(ui.label(clipped(band.about.clone()))));
+    });
+    if can_open && response.on_hover_cursor(CursorIcon::PointingHand).clicked() {
         commands.push(Command::ToggleGroup(group));
+    }
+}
+
+/// The names of the strips of a heading's `band`, each with its upper and lower edge.
+fn captions(band: &Lane, height: f32, is_open: bool) -> Vec<(&'static str, (f32, f32))> {
+    /// Two names need this distance, in points.
+    const LINE: f32 = 10.0;
+    if matches!(band.subject, Subject::Test(_)) {
+        return Vec::from_iter((band.strips() > 0).then(|| ("network", extent(band, Place::Strip(0), height))));
+    }
+    let [sent, lost] = [false, true].map(|is_lost| extent(band, Place::Messages { is_lost }, height));
+    let upper = (sent.0, lost.1);
+    let lower = extent(band, Place::Locks, height);
+    let has_messages = band.has(|place| matches!(place, Place::Messages { .. }));
+    let third = match is_open {
+        true => has_points_below(band).then_some(("events", "messages, events")),
+        false => band.has(|place| place == Place::Locks).then_some(("locks", "messages, locks")),
+    };
+    let is_tight = (lower.0 + lower.1 - upper.0 - upper.1) / 2.0 < LINE;
+    match third {
+        Some((_, both)) if has_messages && is_tight => vec![(both, (upper.0, lower.1))],
+        _ => has_messages
+            .then_some(("messages", upper))
+            .into_iter()
+            .chain(third.map(|(name, _)| (name, lower)))
+            .collect(),
     }
 }
 
@@ -181,24 +238,17 @@ fn name(
     if response.hovered() {
         canvas.rect(rect, palette.hovered());
     }
-    canvas.horizontal(rect.x_range(), row.top + row.height - 1.0, 1.0, palette.separator());
+
     if is_site {
-        triangle(&mut canvas, pos2(rect.left() + 15.0, rect.center().y), is_open, palette.text_weak());
+        triangle(&mut canvas, pos2(rect.left() + 11.0, rect.center().y), is_open, palette.text_weak());
         commands.extend(response.clicked().then_some(Command::ToggleSite(lane)));
     }
     canvas.paint(painter);
     focus(painter, &response, rect, palette.accent());
     let is_member = timeline.loaded.scene.site_of(lane).is_some_and(|site| !timeline.state.layout.is_collapsed(site));
-    let indent = if is_member { 32.0 } else { 22.0 };
-    let levels = levels(timeline, lane);
-    let mut room = Rect::from_min_max(pos2(rect.left() + indent, rect.top()), rect.max);
-    if let Some((levels, (top, bottom))) = levels.zip(Some(extent(what, Place::Levels))) {
-        let below = Rect::from_min_max(pos2(room.left(), rect.top() + top), pos2(room.right(), rect.top() + bottom));
-        text(painter, below, &levels, 10.0, palette.text_weak());
-        room.max.y = below.top();
-    }
-    let stands_out = matches!(what.subject, Subject::Role(_)) || picture.focus.lanes.contains(&(lane as u32));
-    text(painter, room, &what.label, 12.0, if stands_out { palette.text() } else { palette.text_weak() });
+    let room = rect.with_min_x(rect.left() + if is_member { INDENT + 6.0 } else { INDENT });
+    let stands_out = picture.focus.lanes.contains(&(lane as u32));
+    text(painter, room, &what.label, 11.0, if stands_out { palette.text() } else { palette.text_weak() });
     menu::show(timeline, &response, RowOf::Lane(lane), commands);
     response.on_hover_ui_at_pointer(|ui| {
         ui.strong(clipped(what.label.clone()));
@@ -206,36 +256,15 @@ fn name(
     });
 }
 
-/// Describes a peer's log progress, such as "log 7 · commit 5 · applied 5". This is at the cursor if it is in view, and
-/// otherwise at the end of the view.
-fn levels(timeline: &Timeline<'_>, lane: usize) -> Option<String> {
-    let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());
-    let (times, visible) = (scene.times(trace), timeline.scale.visible);
-    let selected = timeline.state.cursor(timeline.loaded).map(|event| times.at(event));
-    let at = selected.filter(|at| visible.contains(*at)).unwrap_or(visible.end.min(scene.span.end));
-    let levels = scene.lanes.get(lane)?.tracks.iter().filter(|track| track.place == Place::Levels);
-    let mut indexes: Vec<(Look, u32)> =
-        levels.filter_map(|track| Some((track.block(0).look, track.level_at(times, at)?))).collect();
-    indexes.sort_unstable();
-    let words = indexes.iter().map(|(look, index)| match look {
-        Look::LogLength => format!("log {index}"),
-        Look::Committed => format!("commit {index}"),
-        _ => format!("applied {index}"),
-    });
-    (!indexes.is_empty()).then(|| words.collect::<Vec<_>>().join(" · "))
-}
-
 /// The lane's label for screen readers: "lane role, peer 0, 3 blocks, at 0.8 ms: leader, term 2". It describes the time
-/// of the selected event, or else the start of the view.
+/// of the cursor, or else the start of the view.
 fn accessible_label(timeline: &Timeline<'_>, picture: &Picture, lane: usize) -> String {
     let (scene, run) = (&timeline.loaded.scene, &timeline.loaded.run);
     let Some(what) = scene.lanes.get(lane) else { return String::new() };
     let group = scene.groups.partition_point(|group| group.lanes.end <= lane);
     let group = scene.groups.get(group).map_or("", |group| &group.label);
     let visible = timeline.scale.visible;
-    let selected = timeline.state.event.filter(|event| (event.0 as usize) < run.trace().len());
-    let selected = selected.map(|event| scene.times(run.trace()).at(event)).filter(|at| visible.contains(*at));
-    let at = selected.unwrap_or(visible.begin);
+    let at = timeline.state.cursor_place(timeline.loaded).filter(|at| visible.contains(*at)).unwrap_or(visible.begin);
     let x = timeline.scale.x(at);
     let own = picture.blocks.iter().filter(|block| block.lane as usize == lane);
     let mut main = own.clone().filter(|block| {

@@ -1,18 +1,13 @@
 //! Shows the tooltip for the block, arrow, marker or other item under the mouse pointer in the timeline.
 
-use std::collections::BTreeMap;
-use std::iter;
-
 use eframe::egui::{Response, Ui};
 
-use super::mouse::{NEAR_ARROW, NEAR_BUNDLE, NEAR_MARKER, NEAR_TIE};
-use super::{Timeline, bundle, shortened};
-use crate::data::scene::{Fate, Leg, Route};
+use super::mouse::{NEAR_ARROW, NEAR_MARKER, NEAR_TIE, pointed_block};
+use super::{Timeline, shortened};
+use crate::data::lane::Place;
 use crate::data::words;
-use crate::render::picture::{Arrow, Band, Break, Picture, Placed, Shade, band_at};
+use crate::render::picture::{Arrow, Break, Picture, Placed, Shade};
 
-/// The maximum number of a merged arrow's messages whose outcomes are counted.
-const MAX_COUNTED: usize = 20_000;
 /// The maximum number of lines in a tooltip.
 const MOST_LINES: usize = 14;
 /// The maximum length of each line, which is enough for a whole chain of waits.
@@ -22,7 +17,7 @@ const MOST_LETTERS: usize = 600;
 const LEFT_OUT: &str = "This period is omitted from the axis. Press C to switch axes.";
 
 /// Shows the tooltip for the item under the pointer.
-pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, bands: &[Band<'_>], strip: Response) {
+pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, strip: Response) {
     let Some(at) = strip.hover_pos().filter(|_| !strip.dragged()) else { return };
     // After keyboard navigation, show no tooltip until the pointer moves.
     if timeline.state.resting == Some((at.x, at.y)) {
@@ -30,19 +25,13 @@ pub(super) fn show(timeline: &Timeline<'_>, picture: &Picture, bands: &[Band<'_>
     }
     let mut lines = if let Some(marker) = picture.marker_at(at.x, at.y, NEAR_MARKER) {
         witness(timeline, marker.event.0)
-    } else if let Some(band) = band_at(bands, at.x, at.y) {
-        let mut lines = words::stream_tooltip(timeline.loaded.run.trace(), band.stream);
-        lines.push("Click to zoom in.".to_owned());
-        lines
     } else if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
-        message(timeline, arrow)
-    } else if let Some(bundle) = picture.bundle_at(at.x, at.y, NEAR_BUNDLE) {
-        bundle::tooltip(timeline, &strip.ctx, bundle)
+        arrow_tooltip(timeline, arrow)
     } else if let Some(line) = picture.tie_at(at.x, at.y, NEAR_TIE) {
         let (loaded, tie) = (timeline.loaded, line.tie);
         loaded.run.facts(|facts| words::tie_tooltip(facts, loaded.scene.clock_times(facts.trace()), tie))
     } else if let Some(block) = picture.block_at(at.x, at.y) {
-        tooltip(timeline, block)
+        tooltip(timeline, block, at.x)
     } else {
         picture.hatches.iter().find(|hatch| is_in(hatch.rect, at.x, at.y)).map_or_else(Vec::new, |hatch| {
             let missing = timeline.loaded.scene.missing.get(hatch.missing as usize);
@@ -112,71 +101,37 @@ fn witness(timeline: &Timeline<'_>, event: u32) -> Vec<String> {
     lines_of_finding.unwrap_or_default()
 }
 
-fn message(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
-    let route = timeline.loaded.scene.route(arrow.route);
-    let Some((route, leg)) = route.and_then(|route| Some((route, worst(route, arrow)?))) else { return Vec::new() };
-    let times = timeline.loaded.scene.clock_times(timeline.loaded.run.trace());
-    let mut tooltip = timeline.loaded.run.facts(|facts| words::leg_tooltip(facts, times, leg));
-    tooltip.extend(arrow.cut.map(|_| "its other end is on a hidden lane: click to go there".to_owned()));
-    if arrow.piece.count <= 1 && arrow.others == 0 {
-        let index = arrow.piece.first as usize;
-        let overtook = match route.legs.overtook(index) {
-            0 => None,
-            1 => Some("overtaken by a message that was sent later".to_owned()),
-            count => Some(format!("overtaken by {count} messages that were sent later")),
-        };
-        let copy = route.legs.is_copy(index).then(|| "a duplicate of an earlier delivery".to_owned());
-        return tooltip.into_iter().chain(overtook).chain(copy).collect();
-    }
-    let count = arrow.piece.count.saturating_add(arrow.others);
-    // The other messages may be on other routes, so describe only one of this arrow's own.
-    let fates = match arrow.others {
-        0 => fates(route, arrow),
-        _ => format!("The worst are {}. One of them:", words::fared(arrow.fate)),
+fn arrow_tooltip(timeline: &Timeline<'_>, arrow: &Arrow) -> Vec<String> {
+    let mut lines = message(timeline, arrow.id);
+    lines.extend(arrow.cut.map(|_| "its other end is on a hidden lane: click to go there".to_owned()));
+    lines
+}
+
+fn message(timeline: &Timeline<'_>, (route, index): (usize, usize)) -> Vec<String> {
+    let run = &timeline.loaded.run;
+    let scene = &timeline.loaded.scene;
+    let legs = &scene.routes[route].legs;
+    let Some(leg) = legs.get(index) else { return Vec::new() };
+    let mut lines = run.facts(|facts| words::leg_tooltip(facts, scene.clock_times(run.trace()), leg));
+    lines.extend(match legs.overtook(index) {
+        0 => None,
+        1 => Some("overtaken by a message that was sent later".to_owned()),
+        count => Some(format!("overtaken by {count} messages that were sent later")),
+    });
+    lines.extend(legs.is_copy(index).then(|| "a duplicate of an earlier delivery".to_owned()));
+    lines
+}
+
+fn tooltip(timeline: &Timeline<'_>, placed: &Placed, x: f32) -> Vec<String> {
+    let run = &timeline.loaded.run;
+    let scene = &timeline.loaded.scene;
+    let Some((lane, track, index)) = pointed_block(timeline, placed, x) else { return Vec::new() };
+    let block = track.block(index);
+    let mut routes = scene.routes.iter().enumerate().filter(|_| matches!(track.place, Place::Messages { .. }));
+    let mut lines = match routes.find_map(|(number, route)| Some((number, route.legs.sent_by(block.begin).next()?))) {
+        Some(id) => message(timeline, id),
+        None => run.facts(|facts| words::block_tooltip(facts, scene.clock_times(run.trace()), lane, block)),
     };
-    let title = format!("{count} messages; zoom in to separate them. {fates}");
-    iter::once(title).chain(tooltip).collect()
-}
-
-/// The leg that represents a merged arrow: the longest if it has the arrow's outcome, otherwise the first that does.
-pub(super) fn worst(route: &Route, arrow: &Arrow) -> Option<Leg> {
-    let longest = route.legs.get(arrow.piece.longest as usize)?;
-    let is_it = longest.fate == arrow.fate;
-    Some(if is_it { longest } else { legs(route, arrow).find(|leg| leg.fate == arrow.fate).unwrap_or(longest) })
-}
-
-fn legs<'a>(route: &'a Route, arrow: &Arrow) -> impl Iterator<Item = Leg> + 'a {
-    let first = arrow.piece.first as usize;
-    route.legs.within(first..first + (arrow.piece.count as usize).min(MAX_COUNTED))
-}
-
-/// Counts a merged arrow's messages by outcome: "2 lost, 98 arrived. One of the worst:".
-fn fates(route: &Route, arrow: &Arrow) -> String {
-    let mut counts: BTreeMap<Fate, usize> = BTreeMap::new();
-    legs(route, arrow).for_each(|leg| *counts.entry(leg.fate).or_default() += 1);
-    let of =
-        if arrow.piece.count as usize > MAX_COUNTED { format!(" of the first {MAX_COUNTED}") } else { String::new() };
-    let parts = counts.iter().rev().map(|(fate, count)| format!("{count} {}", words::fared(*fate)));
-    let parts = parts.collect::<Vec<String>>().join(", ");
-    let which = if counts.len() > 1 { "One of the worst" } else { "The longest" };
-    format!("{parts}{of}. {which}:")
-}
-
-fn tooltip(timeline: &Timeline<'_>, placed: &Placed) -> Vec<String> {
-    let lane = timeline.loaded.scene.lanes.get(placed.lane as usize);
-    let track = lane.and_then(|lane| lane.tracks.get(usize::from(placed.track)));
-    let (Some(lane), Some(track)) = (lane, track) else { return Vec::new() };
-    let block = track.block(placed.piece.longest as usize);
-    let tooltip = timeline
-        .loaded
-        .run
-        .facts(|facts| words::block_tooltip(facts, timeline.loaded.scene.clock_times(facts.trace()), lane, block));
-    several(placed.piece.count, "blocks", tooltip)
-}
-
-fn several(count: u32, what: &str, tooltip: Vec<String>) -> Vec<String> {
-    if count <= 1 {
-        return tooltip;
-    }
-    iter::once(format!("{count} {what}; zoom in to separate them. The longest:")).chain(tooltip).collect()
+    lines.extend((placed.piece.count > 1).then(|| "One of several here; zoom in to separate them.".to_owned()));
+    lines
 }

@@ -1,25 +1,22 @@
 //! Turns mouse input on the timeline's lanes into commands, with the same gestures as other trace viewers.
 //!
-//! A click selects, and dragging pans the view. Dragging with Shift marks a time range. The wheel scrolls the lanes, or
-//! zooms if they all fit. With Ctrl it zooms at the pointer, and with Shift it pans through time.
+//! A click selects and places the cursor, and dragging pans the view. Dragging with Shift marks a time range. The wheel
+//! scrolls the lanes, or zooms if they all fit. With Ctrl it zooms at the pointer, and with Shift it pans through time.
 
 use eframe::egui::{Pos2, Response, Ui};
 use peerscope_trace::model::EventId;
 
-use super::hover::worst;
-use super::{Timeline, menu};
+use super::{Timeline, cursor, menu};
 use crate::control::command::Command;
-use crate::render::picture::{Band, Picture, band_at};
+use crate::data::lane::{Lane, Subject, Track};
+use crate::render::picture::{Picture, Placed};
 use crate::time::timescale::Span;
 use crate::ui::right_click::{self, Target};
 
-/// The hit tolerances for arrows, markers, bundles and lines between tasks, in points.
+/// The hit tolerances for arrows, markers and lines between tasks, in points.
 pub(super) const NEAR_ARROW: f32 = 3.5;
 pub(super) const NEAR_MARKER: f32 = 9.0;
-pub(super) const NEAR_BUNDLE: f32 = 6.0;
 pub(super) const NEAR_TIE: f32 = 2.5;
-/// The distance between the messages of a band after a click on it, in points.
-const ZOOMED_SPACING: f32 = 100.0;
 /// The wheel distance that doubles the visible range, in points.
 const WHEEL_TO_DOUBLE: f32 = 120.0;
 /// A drag shorter than this many points is treated as accidental, and marks no range.
@@ -30,7 +27,7 @@ pub(super) fn on_strip(
     timeline: &Timeline<'_>,
     ui: &Ui,
     picture: &Picture,
-    bands: &[Band<'_>],
+
     strip: &Response,
     commands: &mut Vec<Command>,
 ) {
@@ -40,26 +37,36 @@ pub(super) fn on_strip(
     if strip.secondary_clicked() {
         right_click::offer(strip, || target(timeline, picture, at));
     }
-    // A band or a bundle is not an event, so a click zooms in on its messages.
-    if strip.clicked()
-        && let Some(span) = around_band(timeline, picture, bands, at).or_else(|| bundle_at(picture, at))
-    {
-        commands.push(Command::Show(span));
-    } else if strip.double_clicked() {
-        if let Some((event, lane)) = event_at(timeline, picture, at) {
-            commands.push(Command::Click { event: Some(event), lane });
-            commands.push(Command::FitSelection);
-        }
-    } else if strip.clicked() {
-        let (event, lane) = event_at(timeline, picture, at).unzip();
-        let click = Command::Click { event, lane: lane.flatten() };
-        commands.push(hidden_at(picture, at).map_or(click, Command::Select));
+    if !strip.clicked() {
+        return;
     }
+    if let Some(hidden) = hidden_at(picture, at) {
+        let lane = timeline.loaded.scene.lane_of(timeline.loaded.run.trace(), hidden);
+        return commands.extend(lane.map(|lane| Command::SelectOnLane { event: hidden, lane }));
+    }
+    let hit = hit_at(timeline, picture, at);
+    commands.push(Command::Click { event: hit.map(|hit| hit.event), lane: hit.and_then(|hit| hit.lane) });
+    if strip.double_clicked() && hit.is_some() {
+        commands.push(Command::FitSelection);
+    }
+    // A click that misses a narrow mark by a pixel must not leave the cursor before its event.
+    let clicked = cursor::within_run(timeline, timeline.scale.at(at.x));
+    commands.push(Command::MoveCursor(hit.map_or(clicked, |hit| clicked.clamp(hit.times.0, hit.times.1))));
+}
+
+/// What a click selects.
+#[derive(Clone, Copy)]
+struct Hit {
+    event: EventId,
+    /// The lane, if it is a block.
+    lane: Option<usize>,
+    /// The first and the last position that it covers.
+    times: (i64, i64),
 }
 
 /// What a right click at `at` is about.
 fn target(timeline: &Timeline<'_>, picture: &Picture, at: Pos2) -> Target {
-    let event = event_at(timeline, picture, at).map(|(event, _)| event);
+    let event = hit_at(timeline, picture, at).map(|hit| hit.event);
     let time = timeline.scale.at(at.x);
     let mut offers =
         vec![("Zoom in here", Command::ZoomAt { at: time, factor: 0.25 }), ("Show the whole trace", Command::Fit)];
@@ -83,42 +90,53 @@ fn hidden_at(picture: &Picture, at: Pos2) -> Option<EventId> {
     arrow.cut.map(|cut| cut.event)
 }
 
-/// A time range around `at` in which the band there is drawn as arrows, unless a marker is there too.
-fn around_band(timeline: &Timeline<'_>, picture: &Picture, bands: &[Band<'_>], at: Pos2) -> Option<Span> {
-    if band_at(bands, at.x, at.y).is_none() || picture.marker_at(at.x, at.y, NEAR_MARKER).is_some() {
-        return None;
-    }
-    let spacing = timeline.loaded.scene.streams()?.spacing?;
-    let factor = spacing as f64 / timeline.scale.ns(ZOOMED_SPACING) as f64;
-    Some(timeline.scale.visible.zoomed(timeline.scale.at(at.x), factor))
-}
-
-/// The time range of the bundle at `at`, unless a marker or an arrow is there too.
-fn bundle_at(picture: &Picture, at: Pos2) -> Option<Span> {
-    let is_other =
-        picture.marker_at(at.x, at.y, NEAR_MARKER).is_some() || picture.arrow_at(at.x, at.y, NEAR_ARROW).is_some();
-    picture.bundle_at(at.x, at.y, NEAR_BUNDLE).filter(|_| !is_other).map(|bundle| bundle.span)
-}
-
-/// The event that a click at `at` selects, and its lane if a block was clicked.
-fn event_at(timeline: &Timeline<'_>, picture: &Picture, at: Pos2) -> Option<(EventId, Option<usize>)> {
+fn hit_at(timeline: &Timeline<'_>, picture: &Picture, at: Pos2) -> Option<Hit> {
+    let scene = &timeline.loaded.scene;
+    let times = scene.times(timeline.loaded.run.trace());
+    let between = |event: EventId, end: EventId| Hit {
+        event,
+        lane: None,
+        times: (times.at(event), times.at(end).max(times.at(event))),
+    };
     if let Some(marker) = picture.marker_at(at.x, at.y, NEAR_MARKER) {
-        return Some((marker.event, None));
+        return Some(between(marker.event, marker.event));
     }
     if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
-        let route = timeline.loaded.scene.route(arrow.route)?;
-        return worst(route, arrow).map(|leg| (leg.from, None));
+        return Some(between(arrow.leg.from, arrow.leg.to.unwrap_or(arrow.leg.from)));
     }
     if let Some(line) = picture.tie_at(at.x, at.y, NEAR_TIE) {
-        return Some((line.tie.from, None));
+        return Some(between(line.tie.from, line.tie.to));
     }
-    let Some(block) = picture.block_at(at.x, at.y) else {
+    let Some(placed) = picture.block_at(at.x, at.y) else {
         let shade = picture.shade_at(at.x, at.y)?;
-        return Some((shade.ending(&timeline.loaded.scene).map_or(shade.events.0, |ending| ending.last), None));
+        let event = shade.ending(scene).map_or(shade.events.0, |ending| ending.last);
+        return Some(Hit { event, lane: None, times: (i64::MIN, i64::MAX) });
     };
-    let lane = timeline.loaded.scene.lanes.get(block.lane as usize)?;
-    let track = lane.tracks.get(usize::from(block.track))?;
-    Some((track.block(block.piece.longest as usize).begin, Some(block.lane as usize)))
+    let (lane, track, index) = pointed_block(timeline, placed, at.x)?;
+    let (begin, end) = track.times(times, index);
+    let times = (begin, end.saturating_sub(1).max(begin));
+    // A leader may regain its majority long after its election, which is what explains it.
+    Some(match track.term_event(index).filter(|_| lane.subject == Subject::Leaders) {
+        Some(event) => Hit { event, lane: None, times },
+        None => Hit { event: track.block(index).begin, lane: Some(placed.lane as usize), times },
+    })
+}
+
+/// The block that `placed` stands for at `x`, as its lane, its track and its index.
+pub(super) fn pointed_block<'a>(
+    timeline: &Timeline<'a>,
+    placed: &Placed,
+    x: f32,
+) -> Option<(&'a Lane, &'a Track, usize)> {
+    let scene = &timeline.loaded.scene;
+    let lane = scene.lanes.get(placed.lane as usize)?;
+    let track = lane.tracks.get(usize::from(placed.track))?;
+    // A merged role has the color of its most important block, which is then the one that the user means.
+    let index = match placed.piece.grade == 0 {
+        true => track.nearest(scene.times(timeline.loaded.run.trace()), placed.piece, timeline.scale.at(x)),
+        false => track.standing_for(placed.piece),
+    };
+    Some((lane, track, index))
 }
 
 fn wheel(timeline: &Timeline<'_>, ui: &Ui, strip: &Response, commands: &mut Vec<Command>) {

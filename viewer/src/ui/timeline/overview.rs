@@ -21,9 +21,6 @@ const COLUMN: f32 = 2.0;
 /// The margin at both ends, so that the frame does not cover the trace.
 const MARGIN: f32 = 7.0;
 
-/// A period without events is labeled if it takes at least this share of the overview's width.
-const MUCH: f32 = 0.25;
-
 /// The tooltip covers this many points on each side of the pointer, and lists at most [`MOST_TITLES`] findings.
 const NEAR: f32 = 4.0;
 const MOST_TITLES: usize = 4;
@@ -112,7 +109,7 @@ fn paint(timeline: &Timeline<'_>, ui: &Ui, overview: &Overview) {
     let painter = ui.painter_at(rect);
     let mut canvas = Canvas::new(&painter);
     canvas.rect(rect, palette.background());
-    let mut idle_periods = Vec::new();
+
     let most = f64::from(overview.counts.iter().copied().max().unwrap_or(0)).ln_1p().max(f64::MIN_POSITIVE);
     let columns = overview.counts.len().max(1) as f32;
     let inner = inner(rect);
@@ -121,14 +118,8 @@ fn paint(timeline: &Timeline<'_>, ui: &Ui, overview: &Overview) {
     for (column, count) in overview.counts.iter().enumerate().filter(|(_, count)| **count > 0) {
         // Heights are logarithmic, so a single event is visible next to thousands.
         let share = (f64::from(*count).ln_1p() / most) as f32;
-        let high = (share * (rect.height() - 12.0)).max(2.0);
+        let high = (share * (rect.height() - 7.0)).max(1.0);
         canvas.rect(Rect::from_min_max(pos2(x(column), floor - high), pos2(x(column + 1), floor)), palette.density());
-    }
-    for stretch in &timeline.loaded.scene.quiet {
-        let (left, right) = (scale(timeline).x(stretch.begin), scale(timeline).x(stretch.end));
-        if right - left >= MUCH * inner.width() {
-            idle_periods.push((left, right.min(inner.right()), stretch.length()));
-        }
     }
     let place = |at: i64| scale(timeline).x(at).clamp(inner.left(), inner.right());
     let (left, right) = (place(timeline.state.view.begin), place(timeline.state.view.end));
@@ -148,15 +139,16 @@ fn paint(timeline: &Timeline<'_>, ui: &Ui, overview: &Overview) {
     }
     for bookmark in timeline.state.bookmarks.iter().flat_map(|all| all.iter()) {
         let x = place(bookmark.on_axis(timeline.loaded.run.trace(), &timeline.loaded.scene));
-        flags::flag(&mut canvas, pos2(x, rect.bottom()), rect.height() * 0.6, palette);
+        flags::flag(&mut canvas, pos2(x, rect.bottom()), rect.height() - 2.0, palette);
     }
     found::in_overview(timeline, &mut canvas, scale(timeline));
     executions::in_overview(timeline, &mut canvas, scale(timeline));
-    canvas.frame(Rect::from_min_max(pos2(left, rect.top()), pos2(right, rect.bottom())), 2.0, palette.accent());
-    canvas.paint(&painter);
-    for (left, right, length) in idle_periods {
-        quiet(&painter, (left, right), rect.bottom() - 5.0, length, palette);
+    let whole = timeline.loaded.scene.lively;
+    let shows_all = timeline.state.view.begin <= whole.begin && whole.end <= timeline.state.view.end;
+    if !shows_all {
+        canvas.frame(Rect::from_min_max(pos2(left, rect.top()), pos2(right, rect.bottom())), 1.0, palette.accent());
     }
+    canvas.paint(&painter);
 }
 
 /// Labels a period without events with its duration, if there is room.
@@ -167,7 +159,7 @@ pub(super) fn quiet(painter: &Painter, (left, right): (f32, f32), bottom: f32, l
         if galley.size().x + 12.0 <= right - left {
             let at = pos2((left + right - galley.size().x) / 2.0, bottom - galley.size().y).round();
             let ground = Rect::from_min_size(at, galley.size()).expand2(vec2(4.0, 1.0));
-            painter.rect_filled(ground, 3.0, palette.background().gamma_multiply(0.85));
+            painter.rect_filled(ground, 3.0, palette.background());
             painter.galley(at, galley, palette.text_weak());
             return;
         }

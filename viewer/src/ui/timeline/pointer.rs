@@ -1,16 +1,17 @@
-//! Draws the feedback for the mouse pointer on the timeline. It shows the pointer's time on the axis, and highlights
+//! Draws the feedback for the mouse pointer on the timeline. It shows a line at the pointer, and highlights
 //! the message under the pointer. Over a lock hold or wait, it highlights the concurrent holds and waits of the same
 //! lock.
 
-use eframe::egui::{Align2, Context, FontId, Id, Painter, Pos2, Rect, Response, Stroke, Ui, pos2, vec2};
+use eframe::egui::{Context, Id, Painter, Rect, Response, Stroke, Ui, pos2};
 use peerscope_detect::facts::{Facts, WaitOn};
 use peerscope_trace::model::LockId;
 
-use super::mouse::{NEAR_ARROW, NEAR_BUNDLE, NEAR_MARKER};
-use super::{Timeline, moment};
-use crate::data::lane::{Block, Look, Subject};
+use super::Timeline;
+use super::mouse::{NEAR_ARROW, NEAR_MARKER};
+use crate::data::lane::{Block, Look};
+use crate::data::words::names;
 use crate::render::paint::Canvas;
-use crate::render::picture::{Band, Picture, Placed, band_at};
+use crate::render::picture::{Picture, Placed};
 use crate::time::timescale::TimeScale;
 
 /// The opacity of the line at the pointer, and of the highlight around a hovered message.
@@ -29,44 +30,22 @@ fn strip() -> Id {
 }
 
 /// Paints the pointer feedback over the strip.
-pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, bands: &[Band<'_>], strip: &Response) {
+pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, strip: &Response) {
     ui.data_mut(|data| data.insert_temp(self::strip(), (timeline.parts.strip, timeline.scale)));
     let Some(at) = strip.hover_pos() else { return };
     let painter = ui.painter_at(timeline.parts.strip);
     let mut canvas = Canvas::new(&painter);
     canvas.vertical(at.x, timeline.parts.strip.y_range(), 1.0, timeline.palette.selection().gamma_multiply(LINE));
     canvas.paint(&painter);
-    time(timeline, ui, at);
     if strip.dragged() || picture.marker_at(at.x, at.y, NEAR_MARKER).is_some() {
         return;
     }
-    if let Some(Band { rect: [left, top, right, bottom], .. }) = band_at(bands, at.x, at.y) {
-        let mut canvas = Canvas::new(&painter);
-        canvas.frame(Rect::from_min_max(pos2(*left, *top), pos2(*right, *bottom)), 1.0, timeline.palette.glow());
-        canvas.paint(&painter);
-    } else if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
+    if let Some(arrow) = picture.arrow_at(at.x, at.y, NEAR_ARROW) {
         let ends = [pos2(arrow.from.0, arrow.from.1), pos2(arrow.to.0, arrow.to.1)];
         painter.line_segment(ends, Stroke::new(6.0, timeline.palette.glow().gamma_multiply(GLOW)));
-    } else if let Some(bundle) = picture.bundle_at(at.x, at.y, NEAR_BUNDLE) {
-        let ends = [pos2(bundle.x, bundle.y.0), pos2(bundle.x, bundle.y.1)];
-        painter.line_segment(ends, Stroke::new(14.0, timeline.palette.glow().gamma_multiply(GLOW)));
     } else if let Some(placed) = picture.block_at(at.x, at.y) {
         timeline.loaded.run.facts(|facts| lock(timeline, &painter, facts, picture, placed));
     }
-}
-
-/// The pointer's time, on the axis.
-fn time(timeline: &Timeline<'_>, ui: &Ui, at: Pos2) {
-    let (axis, palette) = (timeline.parts.axis, timeline.palette);
-    let painter = ui.painter_at(axis);
-    let text = moment::at(timeline, timeline.scale, timeline.scale.at(at.x));
-    let galley = painter.layout_no_wrap(text, FontId::proportional(11.0), palette.text_strong());
-    let room = Align2::CENTER_TOP.anchor_size(pos2(at.x, axis.top() + 1.0), galley.size()).expand2(vec2(5.0, 1.0));
-    // Keep the label inside the axis near the edges.
-    let left = room.left().min(axis.right() - room.width()).max(axis.left());
-    let room = Rect::from_min_size(pos2(left, room.top()), room.size());
-    painter.rect_filled(room, 3.0, palette.hovered());
-    painter.galley(room.shrink2(vec2(5.0, 1.0)).min.round(), galley, palette.text_strong());
 }
 
 /// Draws frames around the holds of and waits for the lock of `pointed` that overlap it in time.
@@ -91,12 +70,10 @@ fn lock_of(timeline: &Timeline<'_>, facts: &Facts<'_>, placed: &Placed) -> Optio
         return None;
     }
     let lane = timeline.loaded.scene.lanes.get(placed.lane as usize)?;
-    if let Subject::Lock(lock) = lane.subject {
-        return Some(lock);
-    }
+
     let Block { begin, .. } = lane.tracks.get(usize::from(placed.track))?.block(placed.piece.longest as usize);
     match facts.waits().began_at(begin).map(|wait| wait.on) {
         Some(WaitOn::Lock(lock)) if placed.look == WaitsForLock => Some(lock),
-        _ => facts.holds().began_at(begin).map(|hold| hold.lock),
+        _ => names::lock_of(facts.trace().event(begin)),
     }
 }

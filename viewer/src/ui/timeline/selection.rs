@@ -1,37 +1,43 @@
-//! Draws the selection on the timeline. The selected event gets a vertical line through all lanes and a frame around
-//! its block. A marked time gets only the line.
+//! Shows the selected event on the timeline: its blocks get a frame, and its messages get arrows.
 
-use eframe::egui::{Painter, Rect, pos2};
+use std::sync::Arc;
+
+use eframe::egui::{Painter, Rect, Ui, pos2};
+use peerscope_trace::model::{Dense, EventId};
 
 use super::Timeline;
+use crate::data::scene::Exchange;
 use crate::render::paint::Canvas;
 use crate::render::picture::Picture;
 
-/// Paints the selection over the strip.
-pub(super) fn paint(timeline: &Timeline<'_>, painter: &Painter, picture: &Picture) {
-    if let Some(at) = timeline.state.moment.filter(|at| timeline.scale.visible.contains(*at)) {
-        let mut canvas = Canvas::new(painter);
-        canvas.vertical(timeline.scale.x(at), timeline.parts.strip.y_range(), 1.0, timeline.palette.selection());
-        canvas.paint(painter);
-    }
-    let Some(event) = timeline.state.event else { return };
-    let trace = timeline.loaded.run.trace();
+/// The messages of the selected event. They are cached, because dragging the cursor keeps the selection.
+pub(super) fn exchange(timeline: &Timeline<'_>, ui: &Ui) -> Arc<Exchange> {
+    let run = &timeline.loaded.run;
     let scene = &timeline.loaded.scene;
-    if event.0 as usize >= trace.len() {
-        return;
+    let Some(event) = timeline.state.event.filter(|event| event.index() < run.trace().len()) else {
+        return Arc::default();
+    };
+    let id = ui.scope_id().with("exchange");
+    let key = (scene.version(), event);
+    let kept = ui.data(|data| data.get_temp::<((u64, EventId), Arc<Exchange>)>(id));
+    if let Some((_, exchange)) = kept.filter(|(of, _)| *of == key) {
+        return exchange;
     }
-    let at = scene.times(trace).at(event);
-    let color = timeline.palette.selection();
+    let exchange = Arc::new(run.facts(|facts| Exchange::of(facts, event)));
+    ui.data_mut(|data| data.insert_temp(id, (key, Arc::clone(&exchange))));
+    exchange
+}
+
+/// Paints a frame around each block that the selected event began.
+pub(super) fn paint(timeline: &Timeline<'_>, painter: &Painter, picture: &Picture) {
+    let Some(event) = timeline.state.event else { return };
     let mut canvas = Canvas::new(painter);
-    if timeline.scale.visible.contains(at) {
-        canvas.vertical(timeline.scale.x(at), timeline.parts.strip.y_range(), 1.0, color.gamma_multiply(0.6));
-    }
     for placed in picture.blocks.iter().filter(|placed| placed.piece.count == 1) {
-        let lane = scene.lanes.get(placed.lane as usize);
+        let lane = timeline.loaded.scene.lanes.get(placed.lane as usize);
         let Some(track) = lane.and_then(|lane| lane.tracks.get(usize::from(placed.track))) else { continue };
-        if track.block(placed.piece.longest as usize).begin == event {
+        if track.block(placed.piece.first as usize).begin == event {
             let rect = Rect::from_min_max(pos2(placed.left, placed.top), pos2(placed.right, placed.bottom));
-            canvas.frame(rect.expand(1.0), 2.0, color);
+            canvas.frame(rect.expand(1.0), 1.5, timeline.palette.selection());
         }
     }
     canvas.paint(painter);

@@ -1,9 +1,7 @@
 //! Tests the timeline widget with small example traces and simulated mouse input, and checks the commands that result.
 
 mod arranging;
-mod bundles;
-
-use std::sync::Arc;
+mod cursor;
 
 use eframe::egui::epaint::ClippedShape;
 use eframe::egui::{
@@ -11,14 +9,12 @@ use eframe::egui::{
 };
 use egui_kittest::Harness;
 use egui_kittest::kittest::Queryable;
-use peerscope_trace::testing::trace_from_jsonl;
 
 use super::*;
 use crate::control::state::Settings;
 use crate::control::state::tests::{self as fixtures, TWO_LEADERS};
 use crate::data::lane::{Look, Subject};
-use crate::data::run::Run;
-use crate::data::scene::Scene;
+
 use crate::render::layout::RowOf;
 use crate::render::picture::{Focus, Row};
 use crate::time::timescale::Span;
@@ -125,7 +121,9 @@ impl Desk {
         let parts = self.parts();
         let scale = TimeScale { visible: self.state.view, left: parts.strip.left(), width: parts.strip.width() };
         let (state, loaded, palette) = (&self.state, &self.loaded, self.palette());
-        Timeline { state, loaded, palette, parts, scale }.picture(&mut Kept::default()).0
+        let of_event = |event| loaded.run.facts(|facts| Exchange::of(facts, event));
+        let exchange = state.event.map(of_event).unwrap_or_default();
+        Timeline { state, loaded, palette, parts, scale }.picture(&exchange, &mut Kept::default())
     }
 
     fn palette(&self) -> Palette {
@@ -141,7 +139,7 @@ impl Desk {
     }
 
     fn parts(&self) -> Parts {
-        let gutter = (self.size.0 * 0.28).min(180.0);
+        let gutter = (self.size.0 * 0.08).max(96.0);
         // A root Ui has no margin of its own.
         let all = Rect::from_min_size(Pos2::ZERO, vec2(self.size.0, self.size.1));
         Parts::new(all, gutter, self.state.layout.height())
@@ -150,6 +148,11 @@ impl Desk {
 
 fn button(pos: Pos2, pressed: bool, modifiers: Modifiers) -> Event {
     Event::PointerButton { pos, button: PointerButton::Primary, pressed, modifiers }
+}
+
+/// The command that selects `event` and shows its lane.
+fn go_to(desk: &Desk, event: EventId) -> Command {
+    Command::SelectOnLane { event, lane: desk.loaded.scene.lane_of(desk.loaded.run.trace(), event).expect("a lane") }
 }
 
 const LARGE: (f32, f32) = (1200.0, 1000.0);
@@ -179,7 +182,7 @@ fn a_click_on_a_block_selects_what_began_it() {
         desk.click(pos2(x, strip.top() + row.top as f32 + 6.0))
     });
     assert!(
-        selected.iter().any(|commands| commands == &[Command::Click { event: Some(begun), lane: Some(lane) }]),
+        selected.iter().any(|commands| commands[0] == Command::Click { event: Some(begun), lane: Some(lane) }),
         "{selected:?}"
     );
 }
@@ -188,7 +191,7 @@ fn a_click_on_a_block_selects_what_began_it() {
 fn a_click_beside_everything_selects_nothing() {
     let mut desk = Desk::new(LARGE);
     let strip = desk.parts().strip;
-    assert_eq!(desk.click(pos2(strip.center().x, strip.bottom() - 3.0)), [Command::Click { event: None, lane: None }]);
+    assert_eq!(desk.click(pos2(strip.center().x, strip.bottom() - 3.0))[0], Command::Click { event: None, lane: None });
 }
 
 #[test]
@@ -269,7 +272,9 @@ fn click_on_the_overview_goes_there() {
 fn a_heading_folds_its_group() {
     let mut desk = Desk::new(LARGE);
     let strip = desk.parts().strip;
-    assert_eq!(desk.click(pos2(60.0, strip.top() + 8.0)), [Command::ToggleGroup(0)]);
+    assert_eq!(desk.click(pos2(60.0, strip.top() + 8.0)), [], "the row of the leader has no lanes");
+    let peer = desk.state.layout.place_of(RowOf::Group(1)).expect("the first peer");
+    assert_eq!(desk.click(pos2(60.0, strip.top() + peer.top as f32 + 8.0)), [Command::ToggleGroup(1)]);
 }
 
 #[test]
@@ -400,15 +405,15 @@ fn the_name_of_the_uppermost_group_stays_in_sight() {
     desk.frame(Vec::new());
     let strip = desk.parts().strip;
     let words = |desk: &mut Desk| desk.words_at(strip.right_bottom());
-    let first = desk.loaded.scene.groups[0].label.clone();
+    let first = desk.loaded.scene.groups[1].label.clone();
     assert!(words(&mut desk).contains(&first));
-    desk.state.apply(&Command::ScrollBy(30.0), Some(&desk.loaded));
+    desk.state.apply(&Command::ScrollBy(50.0), Some(&desk.loaded));
     let above = desk.state.layout.visible(0.0, 1.0).len();
     assert!(above > 0 && desk.state.scroll > 20.0, "the heading is above the strip");
     assert!(words(&mut desk).contains(&first), "its name is still shown");
     assert_eq!(
         desk.click(pos2(60.0, strip.top() + 6.0)),
-        [Command::ToggleGroup(0)],
+        [Command::ToggleGroup(1)],
         "a click on the name collapses the group"
     );
 }
@@ -426,8 +431,8 @@ fn witness_out_of_view_has_a_clickable_label_at_the_edge() {
         desk.words_at(Pos2::ZERO).into_iter().find(|words| words.contains("↓")).expect("the witness has a label");
     assert!(texts.starts_with(&format!("{} ↓ peer ", below.number)), "{texts}");
     let strip = desk.parts().strip;
-    assert_eq!(desk.click(pos2(below.x, strip.bottom() - 11.0)), [Command::Select(below.event)]);
-    desk.state.apply(&Command::Select(below.event), Some(&desk.loaded));
+    assert_eq!(desk.click(pos2(below.x, strip.bottom() - 11.0)), [go_to(&desk, below.event)]);
+    desk.state.apply(&go_to(&desk, below.event), Some(&desk.loaded));
     let seen = desk.picture();
     assert!(seen.markers.iter().any(|marker| marker.event == below.event), "it is visible now");
     assert!(seen.beyond.iter().all(|witness| witness.event != below.event));

@@ -4,6 +4,7 @@ pub mod blocking_poll;
 pub mod future_not_polled;
 pub mod leaked_task;
 pub mod lost_waker;
+pub mod overdue_wait;
 pub mod pool_exhausted;
 pub mod stuck_task;
 pub mod task_never_polled_again;

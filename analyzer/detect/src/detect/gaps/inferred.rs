@@ -26,8 +26,8 @@ pub fn gap() -> Gap {
 
 /// Replaces the findings that such events cannot support with a gap.
 pub(crate) fn apply(trace: &Trace, detector: &str, outcome: &mut Outcome) {
-    // This one needs only a hold, and the poll that ends during it.
-    if detector == registry::LOCK_HELD_ACROSS_AWAIT {
+    // The first needs only a hold and the poll that ends during it, and the second only the wait-for graph.
+    if [registry::LOCK_HELD_ACROSS_AWAIT, registry::OVERDUE_WAIT].contains(&detector) {
         return;
     }
     let stands = |finding: &Finding| {

@@ -1,16 +1,21 @@
-//! Limits what detectors conclude from a trace whose one-way messages have no ids.
+//! Limits what detectors conclude from messages whose two ends share no id.
 //!
-//! Such messages add no edges, and nothing ties a reply to its request. Their pairs by content are only for display.
+//! A message without any id adds no edge, and nothing ties its reply to it. Ends with ids of their own are joined by their
+//! content, but that can fail, or be a guess.
+
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
 
 use peerscope_format::vocabulary::Kind;
 use peerscope_import::go::RACE_TOPIC;
-use peerscope_trace::model::PeerId;
+use peerscope_trace::model::{Event, PeerId};
+use rustc_hash::FxHashSet;
 
 use super::{of_peers, verb};
-use crate::detect::detector::Detector;
+use crate::detect::detector::{Detector, Need};
 use crate::detect::registry;
 use crate::facts::Facts;
-use crate::finding::{Finding, Gap, Outcome};
+use crate::finding::{Finding, Gap, Outcome, Severity};
 
 /// The detectors that need the request of a reply, or must know that a vote or a copy came too late to count.
 const NEED_PAIRS: &[&str] = &[
@@ -37,22 +42,88 @@ const NEED_FIELDS: &[&str] =
 
 /// Adds a gap to a detector that needs pairs or fields, and removes the races that a message may have ordered.
 pub(crate) fn apply(facts: &Facts<'_>, detector: &Detector, outcome: &mut Outcome) {
+    let needs_pairs = NEED_PAIRS.contains(&detector.name);
+    let needs_fields = NEED_FIELDS.contains(&detector.name);
+    if detector.needs.contains(&Need::WaitGraph) {
+        doubt_guessed_waits(facts, outcome);
+    }
     if detector.name == registry::DATA_RACE && !outcome.findings.is_empty() {
-        let receivers = facts.receivers_without_ids().to_vec();
-        let found = outcome.findings.len();
-        outcome.findings.retain(|race| !may_be_ordered(facts, race, &receivers));
-        if outcome.findings.len() < found {
-            outcome.gaps.extend(gap(facts, receivers));
-        }
-    } else if NEED_PAIRS.contains(&detector.name) {
-        outcome.gaps.extend(gap(facts, checked_receivers(facts, detector)));
-    } else if NEED_FIELDS.contains(&detector.name) && !has_fields(facts) {
+        remove_doubtful_races(facts, outcome);
+    }
+    if needs_pairs || needs_fields {
+        outcome.gaps.extend(without_peer(facts));
+    }
+    if needs_pairs {
+        outcome.gaps.extend(without_ids(facts, checked_receivers(facts, detector)));
+        outcome.gaps.extend(without_send(facts));
+    }
+    if needs_fields && !has_fields(facts) {
         let gap = of_peers(facts, checked_receivers(facts, detector), |one| {
             format!("{} messages, but not what they ask or answer", verb(one))
         });
         let advice = "record `prev_index` and `count` in requests, and `granted` or `success` in replies";
         outcome.gaps.extend(gap.map(|gap| gap.ask_to_record(advice)));
     }
+}
+
+/// Makes a warning of each error in which a task waits for a call whose handler is a guess. With another handler, that
+/// wait may end.
+fn doubt_guessed_waits(facts: &Facts<'_>, outcome: &mut Outcome) {
+    let errors = outcome.findings.iter_mut().filter(|finding| finding.severity() == Severity::Error);
+    let guessed = LazyCell::new(|| {
+        let pairs = facts.trace().pairs().all().iter().filter(|pair| pair.is_joined && pair.has_rivals);
+        FxHashSet::from_iter(pairs.map(|pair| pair.send))
+    });
+    for finding in errors {
+        let is_wait = |call| facts.waits().began_at(call).is_some_and(|wait| wait.end.is_none());
+        if finding.witnesses.iter().any(|witness| guessed.contains(&witness.event) && is_wait(witness.event)) {
+            finding.downgrade();
+            finding.title.push_str(" (the handler of a call is a guess among equal requests)");
+        }
+    }
+}
+
+/// Replaces the races that a message may have ordered with a gap.
+fn remove_doubtful_races(facts: &Facts<'_>, outcome: &mut Outcome) {
+    let trace = facts.trace();
+    let guesses = trace.pairs().all().iter().filter(|pair| pair.has_rivals).map(|pair| pair.receive);
+    let receives = guesses.chain(trace.pairs().unordered().iter().copied());
+    let mut receivers = BTreeSet::from_iter(receives.filter_map(|receive| trace.event(receive).peer()));
+    receivers.extend(facts.receivers_without_ids());
+    let receivers = Vec::from_iter(receivers);
+
+    let found = outcome.findings.len();
+    outcome.findings.retain(|race| !may_be_ordered(facts, race, &receivers));
+    if outcome.findings.len() < found {
+        outcome.gaps.extend(without_ids(facts, receivers));
+    }
+}
+
+/// A gap for the messages of Raft that were recorded by content, outside every peer.
+fn without_peer(facts: &Facts<'_>) -> Option<Gap> {
+    let kinds = [Kind::RpcSend, Kind::RpcRecv, Kind::MsgSend, Kind::MsgRecv];
+    // Most traces have none, and need no walk over their messages to say so.
+    kinds.iter().find(|kind| facts.coverage().writes_without_peer(**kind))?;
+    let ends = facts.trace().events_with_field(&kinds, "digest");
+    let first = ends.filter(is_of_raft).find(|end| end.peer().is_none())?;
+    let place = first.src().map_or_else(String::new, |src| format!(", the first at {src}"));
+    let gap = Gap::everywhere(format!("some messages belong to no peer{place}"));
+    Some(gap.advise("give the macro its peer as the first argument, as in `handle!(peer, from, &request, ...)`"))
+}
+
+/// A gap for the peers that receive a message of Raft whose send is not known to come first.
+fn without_send(facts: &Facts<'_>) -> Option<Gap> {
+    let trace = facts.trace();
+    let receives = trace.pairs().unordered().iter().map(|receive| trace.event(*receive));
+    let receivers = BTreeSet::from_iter(receives.filter(is_of_raft).filter_map(Event::peer));
+    let gap = of_peers(facts, Vec::from_iter(receivers), |one| {
+        format!("{} messages that match no send on the same machine", if one { "receives" } else { "receive" })
+    })?;
+    Some(gap.advise("record every peer, with the same type of message at both ends; across machines, send an id"))
+}
+
+fn is_of_raft(message: &Event<'_>) -> bool {
+    message.field::<u64>("msg_term").is_some()
 }
 
 /// Whether any one-way message has a field that tells Raft's requests from their replies.
@@ -69,7 +140,7 @@ fn checked_receivers(facts: &Facts<'_>, detector: &Detector) -> Vec<PeerId> {
     if receivers.is_empty() || (detector.idle)(facts).is_some() { Vec::new() } else { receivers }
 }
 
-fn gap(facts: &Facts<'_>, receivers: Vec<PeerId>) -> Option<Gap> {
+fn without_ids(facts: &Facts<'_>, receivers: Vec<PeerId>) -> Option<Gap> {
     let gap = of_peers(facts, receivers, |one| {
         format!("{} messages without ids, so the request of a reply and the order across peers are unknown", verb(one))
     })?;

@@ -67,7 +67,9 @@ fn each_injected_bug_is_caught() {
 
     let votes = [1, 3, 4].map(|peer| format!(r#""peer":{peer},"term":2,"kind":"vote","for":"#));
     let others = votes.each_ref().map(|vote| (format!("{vote}2"), format!("{vote}4")));
-    caught("leader-without-majority", &altered(&others.each_ref().map(|(from, to)| (from.as_str(), to.as_str()))));
+    let voted_otherwise = altered(&others.each_ref().map(|(from, to)| (from.as_str(), to.as_str())));
+    // A granted reply would count, whatever its voter has stored.
+    caught("leader-without-majority", &voted_otherwise.replace(r#""granted":true"#, r#""granted":false"#));
     // The candidate's log is shorter, and its requests say so. A request alone may only count from 0.
     let snapshot = |index: u32| format!(r#""peer":2,"term":1,"kind":"snapshot","last_index":{index}"#);
     let shorter = altered(&[(&snapshot(5), &snapshot(4))]);

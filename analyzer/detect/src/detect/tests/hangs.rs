@@ -2,7 +2,7 @@
 //! same waits must be harmless once the trace shows something that could end them.
 
 use crate::facts::Facts;
-use crate::testing::hangs::{LATER, TICKER, assert_roots, killed_run};
+use crate::testing::hangs::{LATER, TICKER, assert_only_overdue, assert_roots, killed_run};
 
 #[test]
 fn a_wait_is_hung_unless_there_is_evidence_of_a_waker() {
@@ -24,6 +24,14 @@ fn a_wait_is_hung_unless_there_is_evidence_of_a_waker() {
 }
 
 #[test]
+fn a_send_on_a_nil_channel_hangs_whatever_else_runs() {
+    let go = format!(r#"{LATER},"language":"go""#);
+    let send = format!("{TICKER}; 1 chan.new chan=0 name=nil; 1 chan.send chan=0");
+    assert_roots(&go, &send, &["channel-without-partner"]);
+    assert_roots(&go, &format!("{send} select=1; 1 chan.recv chan=c select=1"), &[]);
+}
+
+#[test]
 fn leftovers_are_idle() {
     assert_roots("", "1 chan.recv chan=c test=t; 2 test.end test=t verdict=pass; 2 task.end", &[]);
     assert_roots("", "1 chan.send chan=c peer=0; 2 peer.stop peer=0 how=killed; 2 task.end", &[]);
@@ -42,7 +50,7 @@ fn an_async_task_hangs_only_if_its_waits_account_for_all_its_wakers() {
 }
 
 #[test]
-fn a_cycle_beside_a_ticker_is_a_hang_once_it_has_lasted() {
+fn a_cycle_through_channels_is_an_error_only_if_nothing_else_can_run() {
     let used = "1 chan.sent chan=b; 2 chan.received chan=b; 2 chan.sent chan=a; 1 chan.received chan=a";
     let asks = |task, to| {
         format!("{task} chan.sent chan={to}; {task} chan.new chan={task} flavor=oneshot; {task} chan.recv chan={task}")
@@ -52,13 +60,16 @@ fn a_cycle_beside_a_ticker_is_a_hang_once_it_has_lasted() {
         ("1 chan.send chan=b; 2 chan.send chan=a", "deadlock-cycle"),
         ("1 task.join child=2; 2 chan.send chan=a", "deadlock-cycle"),
         (&format!("{}; {}", asks(1, "b"), asks(2, "a")), "deadlock-cycle"),
-        ("1 sem.new sem=s permits=1; 1 sem.acquire sem=s; 1 sem.wait sem=s", "pool-exhausted"),
+        ("1 sem.new sem=s permits=1; 1 sem.acquire sem=s; 1 sem.wait sem=s; 2 task.end", "pool-exhausted"),
         ("1 lock.acquire lock=l; 2 lock.wait lock=l; 1 chan.recv chan=a", "lock-held-across-wait"),
     ] {
-        assert_roots(LATER, &format!("{used}; {waits}; {TICKER}"), &[root]);
+        assert_roots(LATER, &format!("{used}; {waits}"), &[root]);
+        assert_only_overdue(LATER, &format!("{used}; {waits}; {TICKER}"));
         assert_roots("", &format!("{used}; {waits}; {TICKER}"), &[]);
     }
-    assert_roots(LATER, &format!("3 chan.sent chan=a; 1 chan.received chan=a; {group}; {TICKER}"), &["deadlock-cycle"]);
+    let in_group = format!("3 chan.sent chan=a; 3 task.end; 1 chan.received chan=a; {group}");
+    assert_roots(LATER, &in_group, &["deadlock-cycle"]);
+    assert_only_overdue(LATER, &format!("{in_group}; {TICKER}"));
     assert_roots(LATER, &format!("{used}; 1 chan.recv chan=a; 2 chan.recv chan=b; {TICKER}"), &[]);
     assert_roots(LATER, &format!("{used}; 1 chan.send chan=b; 2 sleep"), &[]);
 }
@@ -72,16 +83,17 @@ fn a_poll_hangs_only_if_its_thread_is_parked() {
 }
 
 #[test]
-fn a_long_wait_at_a_time_limit_settles_a_doubt() {
+fn a_long_wait_at_a_time_limit_settles_no_doubt() {
     let cycle = "1 lock.acquire lock=a; 3 lock.release lock=a; 1 lock.acquire lock=a; 1 lock.wait lock=a";
     assert_roots(LATER, cycle, &[]);
-    assert_roots(&LATER.replace("observed", "time-limit"), cycle, &["self-deadlock"]);
+    assert_only_overdue(&LATER.replace("observed", "time-limit"), cycle);
 }
 
 #[test]
-fn a_task_that_is_no_ticker_may_be_a_sender_that_has_not_sent_yet() {
+fn any_task_that_can_run_may_be_a_sender_that_has_not_sent_yet() {
     let seeded = "1 chan.sent chan=jobs; 2 chan.received chan=jobs; 2 chan.recv chan=jobs; 1 task.join child=2";
-    assert_roots(LATER, &format!("{seeded}; {TICKER}"), &["deadlock-cycle"]);
+    assert_roots(LATER, &format!("{seeded}; {TICKER}"), &[]);
+    assert_roots(LATER, seeded, &["deadlock-cycle"]);
     assert_roots(LATER, &format!("{seeded}; 3 sleep"), &[]);
     assert_roots(LATER, &format!("{seeded}; 3 task.begin; {TICKER}"), &[]);
     assert_roots(r#""census_at":5000000000,"census_untracked":1"#, seeded, &[]);

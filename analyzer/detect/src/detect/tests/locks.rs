@@ -15,7 +15,7 @@ fn a_lock_that_another_task_released_is_no_longer_ones_own() {
         {{"ts":4,"peer":0,"task":3,"kind":"lock.acquire","lock":"A","seq":2,"src":"a:1"}}
         {END}
 
-        info stuck-task: task 1 of peer 0 was still blocked when the program ended: it waits for lock `A`, held by task 3 of peer 0, which is not blocked
+        info stuck-task: task 1 of peer 0 was still blocked when the program ended: it waits for lock `A`, held by task 3 of peer 0, which is running, or blocked in untracked code
           a:2 task 1 of peer 0 waits for lock `A`
           a:1 task 3 of peer 0 acquires lock `A`
         clean self-deadlock

@@ -7,12 +7,11 @@ mod entries;
 mod tests;
 mod text;
 
-use peerscope_format::vocabulary::{Commit, Kind};
-use peerscope_trace::model::{Event, EventId, PeerId};
+use peerscope_trace::model::{EventId, PeerId};
 
 pub(crate) use self::entries::{Call, server_of};
 
-use crate::facts::{Entry, Facts, Slot};
+use crate::facts::{EntryHistory, Facts};
 use crate::nodes;
 
 /// Why a read lacks a write.
@@ -57,26 +56,13 @@ pub(crate) struct History {
     write: Call,
     read: Read,
     /// Known only for a Raft that records its log.
-    stored: Option<Stored>,
+    stored: Option<EntryHistory>,
     pub(crate) fate: Option<Fate>,
-}
-
-/// What has become of a log entry.
-struct Stored {
-    entry: Entry,
-    /// Each peer that has stored it, and where that peer has removed it.
-    copies: Vec<(PeerId, Option<EventId>)>,
-    /// Its first commit.
-    commit: Option<EventId>,
-    /// The first commit of another entry at its index.
-    rival_commit: Option<EventId>,
-    /// Whether the trace would show a commit of it.
-    shows_commits: bool,
 }
 
 impl History {
     pub(crate) fn of(facts: &Facts<'_>, write: Call, read: Read) -> History {
-        let follow = |entry| Stored::follow(facts, entry, read.span().1);
+        let follow = |entry| EntryHistory::until(facts, entry, read.span().1);
         let mut attempts = Vec::from_iter(entries::of(facts, write).into_iter().map(follow));
         // A retry makes another entry, and any that is committed justifies the acknowledgement.
         attempts.retain(|it| it.commit.is_some() || it.entry.peer == write.server);
@@ -94,11 +80,11 @@ impl History {
         self.stored.is_some()
     }
 
-    fn fate_by_log(&self, facts: &Facts<'_>, stored: &Stored) -> Option<Fate> {
+    fn fate_by_log(&self, facts: &Facts<'_>, stored: &EntryHistory) -> Option<Fate> {
         if stored.commit.is_none_or(|commit| commit > self.read.span().0) {
             return Some(Fate::AcknowledgedEarly);
         }
-        if stored.rival_commit.is_some() || stored.copies.iter().all(|(_, removal)| removal.is_some()) {
+        if stored.rival_commit.is_some() || stored.copies().iter().all(|(_, removal)| removal.is_some()) {
             return Some(Fate::Lost);
         }
         let is_behind = self.reader_position(facts)?.1 < stored.entry.index;
@@ -125,45 +111,5 @@ impl History {
     fn reader_position(&self, facts: &Facts<'_>) -> Option<(&'static str, u64)> {
         let state = facts.timeline().state(self.read.server(), self.read.span().1);
         state.applied.map(|index| ("applied", index)).or(state.commit.map(|index| ("committed", index)))
-    }
-}
-
-impl Stored {
-    fn follow(facts: &Facts<'_>, entry: Entry, end: EventId) -> Stored {
-        let trace = facts.trace();
-        let cluster = trace.peers().scope(entry.peer);
-        let is_in_cluster = |event: &Event<'_>| event.peer().is_some_and(|it| trace.peers().scope(it) == cluster);
-        let until_end = |kinds| trace.events_of(kinds).take_while(|event| event.id() < end).filter(is_in_cluster);
-        let slot = |event: Event<'_>| {
-            let log = event.peer().and_then(|peer| facts.logs().last_recorded(peer, event.id()));
-            log.map_or(Slot::Unknown, |log| log.slot(entry.index))
-        };
-
-        let mut copies = Vec::<(PeerId, Option<EventId>)>::new();
-        for change in until_end(&[Kind::LogAppend, Kind::LogTruncate]) {
-            let known = copies.iter().position(|(peer, _)| Some(*peer) == change.peer());
-            match (slot(change), known) {
-                (Slot::Unknown, _) => {}
-                (Slot::Entry(it), None) if !it.differs(&entry) => copies.push((it.peer, None)),
-                (Slot::Entry(it), Some(known)) if !it.differs(&entry) => copies[known].1 = None,
-                (_, Some(known)) => copies[known].1 = copies[known].1.or(Some(change.id())),
-                (_, None) => {}
-            }
-        }
-
-        let (mut commit, mut rival_commit, mut has_unknown_commit) = (None, None, false);
-        let covers = |commit: Commit| commit.index.is_some_and(|index| index.0 >= entry.index);
-        for event in until_end(&[Kind::Commit]).filter(|event| event.typed().is_some_and(covers)) {
-            match slot(event) {
-                Slot::Entry(it) if it.differs(&entry) => rival_commit = rival_commit.or(Some(event.id())),
-                Slot::Entry(_) => commit = commit.or(Some(event.id())),
-                Slot::Unknown => has_unknown_commit = true,
-                Slot::Absent => {}
-            }
-        }
-        let is_settled = commit.is_some() || rival_commit.is_some() || !has_unknown_commit;
-        let coverage = facts.coverage().peer(entry.peer);
-        let shows_commits = is_settled && coverage.writes(Kind::Commit) && !coverage.lost;
-        Stored { entry, copies, commit, rival_commit, shows_commits }
     }
 }

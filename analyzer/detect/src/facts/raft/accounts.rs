@@ -6,7 +6,7 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use peerscope_trace::model::{Dense, Event, PeerId, SourceId, Trace};
+use peerscope_trace::model::{Dense, Event, EventId, PeerId, SourceId, Trace};
 use rustc_hash::FxHashSet;
 
 use crate::facts::Coverage;
@@ -18,6 +18,10 @@ pub struct Accounts {
     since: Vec<Since>,
     /// By peer: the file that contains all its events, if there is one.
     files: Vec<Option<SourceId>>,
+    /// By peer: its last event, if its state is declared. That recorder buffers nothing, so no earlier event is missing.
+    last_declared: Vec<Option<EventId>>,
+    /// Those events, in order.
+    ends: Vec<EventId>,
     cut_off: bool,
 }
 
@@ -70,7 +74,11 @@ impl Accounts {
         }
         // A rewritten program buffers nothing, so a process that the tester killed has recorded all that it did.
         let may_buffer = coverage.killed.iter().any(|source| !trace.source(*source).is_rewritten());
-        Accounts { since, files: files(trace), cut_off: coverage.ends_early || coverage.cut_off && may_buffer }
+        let cut_off = coverage.ends_early || coverage.cut_off && may_buffer;
+        let last_declared = last_of_declared(trace);
+        let mut ends = Vec::from_iter(last_declared.iter().flatten().copied());
+        ends.sort_unstable();
+        Accounts { since, files: files(trace), last_declared, ends, cut_off }
     }
 
     /// The first term from which the trace records everything that the peer did, if there is one.
@@ -83,9 +91,21 @@ impl Accounts {
         }
     }
 
+    /// Whether the peer has a declared state, so that it records every change of what the program declares.
+    pub(crate) fn is_declared(&self, peer: PeerId) -> bool {
+        self.last_declared[peer.index()].is_some()
+    }
+
+    /// The number of such peers whose events have ended by `event`. [`Accounts::may_lack_end`] changes only with that
+    /// number, and with the file of the event.
+    pub(crate) fn ended_by(&self, event: EventId) -> usize {
+        self.ends.partition_point(|end| *end <= event)
+    }
+
     /// Whether some of the peer's events before `event` may be missing because its file is truncated.
     pub fn may_lack_end(&self, peer: PeerId, event: Event<'_>) -> bool {
-        self.cut_off && self.files[peer.index()] != Some(event.source())
+        let goes_on = self.last_declared[peer.index()] > Some(event.id());
+        self.cut_off && !goes_on && self.files[peer.index()] != Some(event.source())
     }
 }
 
@@ -112,6 +132,17 @@ impl Since {
         self.first = self.first.or(Some(term));
         self.settled = term > Term(0);
     }
+}
+
+/// By peer: its last event in a file with a declared state.
+fn last_of_declared(trace: &Trace) -> Vec<Option<EventId>> {
+    let mut last = vec![None; trace.peers().len()];
+    for (scope, seen) in trace.seen().filter(|(scope, _)| trace.source(scope.source).has_declared_state()) {
+        if let Some(peer) = scope.peer {
+            last[peer.index()] = last[peer.index()].max(Some(seen.last));
+        }
+    }
+    last
 }
 
 /// By peer: the file that has all its events, if one has.

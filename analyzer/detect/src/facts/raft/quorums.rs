@@ -34,12 +34,15 @@ pub(crate) enum Quorum {
 /// Returns the first term from which the trace has all relevant events of a peer, if there is one.
 type Since = fn(&Facts<'_>, PeerId) -> Option<Term>;
 
+/// A configuration, the file of an event, and the number of peers whose events have ended by then.
+type Standpoint = (u32, SourceId, usize);
+
 /// Checks for quorums of one kind of action.
 pub(crate) struct Quorums<'f, 't> {
     facts: &'f Facts<'t>,
     since: Since,
-    /// By configuration and file: for each set of voters, the sorted terms from which their records are complete.
-    known: FxHashMap<(u32, SourceId), Vec<Vec<Option<Term>>>>,
+    /// For each set of voters, the sorted terms from which their records are complete.
+    known: FxHashMap<Standpoint, Vec<Vec<Option<Term>>>>,
 }
 
 impl<'f, 't> Quorums<'f, 't> {
@@ -53,7 +56,8 @@ impl<'f, 't> Quorums<'f, 't> {
         let (facts, since) = (self.facts, self.since);
         let shown = |peer| since(facts, peer).filter(|_| !facts.accounts().may_lack_end(peer, event));
         let sets = facts.configs().get(config).sets();
-        let known = self.known.entry((config, event.source())).or_insert_with(|| {
+        let key = (config, event.source(), facts.accounts().ended_by(event.id()));
+        let known = self.known.entry(key).or_insert_with(|| {
             let of_set = |set: &Vec<PeerId>| {
                 let mut known: Vec<_> = set.iter().map(|peer| shown(*peer)).collect();
                 known.sort();

@@ -11,6 +11,7 @@ pub(crate) mod message;
 use peerscope_format::value::Term;
 use peerscope_trace::model::{Dense, Event, EventId, PeerId, TestId};
 
+pub(crate) use self::collect::{Exchange, exchanges};
 pub use self::message::is_plain_heartbeat;
 use rustc_hash::FxHashMap;
 

@@ -7,8 +7,8 @@
 //!
 //! Condition variables, channels, semaphores and wait groups have no holder. Any task that can reach the object may end
 //! the wait, and the trace does not show which tasks can. Such a waiter is helpless only if all tasks of its process
-//! are, which is a global deadlock or *standstill*. The exception is a cycle of long waits through tasks that used the
-//! objects before, their [partners]. [`Facts::outlook`] gives the final verdict.
+//! are, which is a global deadlock or *standstill*. The tasks that used the objects before, their [partners], then show
+//! where it began. [`Facts::outlook`] gives the final verdict. A long wait without such a proof may still be [overdue].
 //!
 //! If the only thread that can [poll](polls) an async task is blocked, the task waits for that thread, whatever it
 //! awaits itself.
@@ -20,6 +20,7 @@ pub(crate) mod doubts;
 mod helpless;
 pub(crate) mod objects;
 mod outlook;
+pub(crate) mod overdue;
 mod partners;
 mod polls;
 mod processes;
@@ -29,15 +30,16 @@ mod schedule;
 mod signals;
 mod starved;
 mod timeouts;
+pub(crate) mod wakers;
 
 use peerscope_format::value::FromValue;
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Event, EventId, LockId, RpcId, SourceId, TaskId, TestId};
 
-use self::causes::Causes;
-pub(crate) use self::causes::{Unpolled, queued_in};
+pub(crate) use self::causes::{Causes, Unpolled, queued_in};
 use self::objects::Objects;
 pub use self::outlook::Outlook;
+use self::overdue::{Failing, Overdue};
 pub(crate) use self::polls::blocked_thread;
 use self::processes::Process;
 pub(crate) use self::requests::Cancelled;
@@ -45,6 +47,7 @@ use self::schedule::Schedule;
 pub(crate) use self::signals::Misdirected;
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::facts::trace::stacks::Stack;
 use crate::facts::trace::stops::{Stops, test_ends};
 use crate::facts::{Facts, Hold, Mode, Policy, Wait, WaitOn};
 
@@ -106,7 +109,7 @@ pub enum Root {
     Standstill,
     /// An async task whose last poll left no way to wake it.
     Forsaken(TaskId),
-    /// A task that waits for nothing.
+    /// A task that is in no recorded wait.
     Running(TaskId),
     /// A task that sleeps, or whose wait has a time limit.
     Sleeping(TaskId),
@@ -155,6 +158,9 @@ pub struct WaitGraph {
     /// Parallel to `stuck`.
     outlooks: Vec<Outlook>,
     causes: Causes,
+    overdue: Vec<Overdue>,
+    /// What [`WaitGraph::causes`] would say if the overdue waits were hung.
+    likely_causes: Causes,
     /// Processes that are known to have no waker outside the trace.
     closed: FxHashSet<SourceId>,
     /// The tasks that their runtime has shown to be blocked forever.
@@ -165,6 +171,10 @@ pub struct WaitGraph {
     writers: FxHashMap<LockId, Wait>,
     /// Parallel to `stuck`.
     ends: Vec<End>,
+    /// For each full channel on which a task waits to send: the last send.
+    filled: FxHashMap<WaitOn, EventId>,
+    /// The last event that it knows of.
+    now: Option<EventId>,
 }
 
 /// Where a task's chain of waits ends or enters a cycle.
@@ -182,13 +192,34 @@ impl WaitGraph {
     /// The graph at the end of the trace.
     pub fn at_end(facts: &Facts<'_>) -> Self {
         let unfinished = facts.waits().unfinished().collect();
-        Self::of_waits(facts, unfinished, EventId(u32::MAX))
+        Self::of_waits(facts, unfinished, EventId(u32::MAX), None)
     }
 
     /// The graph right after `event`.
     pub fn at(facts: &Facts<'_>, event: EventId) -> Self {
-        let open = facts.waits().begun_by(event).filter(|wait| wait.covers(event)).collect();
-        Self::of_waits(facts, open, event)
+        Self::of_waits(facts, open_at(facts, event), event, None)
+    }
+
+    /// The graph just before a failure, or before the end of the wait that led to it.
+    pub(crate) fn before<'t>(facts: &Facts<'t>, failing: Failing<'t>) -> Self {
+        let next = failing.expired.and_then(|wait| wait.end).unwrap_or(failing.event.id());
+        let now = EventId(next.0.saturating_sub(1));
+        Self::of_waits(facts, open_at(facts, now), now, Some(failing))
+    }
+
+    /// The chains of overdue waits, the most telling first. Some of them may be proved to hang.
+    pub fn overdue(&self) -> &[Overdue] {
+        &self.overdue
+    }
+
+    /// The stack of a task that is in no recorded wait, if one has been taken since its last event.
+    pub fn stack_of<'f, 't>(&self, facts: &'f Facts<'t>, task: TaskId) -> Option<&'f Stack<'t>> {
+        facts.stacks().of_task(task, self.now?)
+    }
+
+    /// The send that has filled the buffer of the channel on which `wait` wants to send.
+    pub(crate) fn filled_by(&self, wait: &Wait) -> Option<EventId> {
+        self.filled.get(&wait.on).copied()
     }
 
     /// The tasks that wait, in the order of their ids.
@@ -266,18 +297,24 @@ impl WaitGraph {
         &self.causes
     }
 
+    /// The same for the overdue waits. These are not proved.
+    pub(crate) fn likely_causes(&self) -> &Causes {
+        &self.likely_causes
+    }
+
     fn place(&self, task: TaskId) -> Option<usize> {
         self.stuck.binary_search_by_key(&task, |stuck| stuck.wait.task).ok()
     }
 
     /// Builds the graph from `waits`, which are open right after `now` and ordered by their first event.
-    fn of_waits(facts: &Facts<'_>, mut waits: Vec<Wait>, now: EventId) -> Self {
+    fn of_waits<'t>(facts: &Facts<'t>, mut waits: Vec<Wait>, now: EventId, failing: Option<Failing<'t>>) -> Self {
         waits.sort_by_key(|wait| wait.task);
         let trace = facts.trace();
         let strangers = trace.tasks().ids().map(|task| trace.lifetime(task)).filter(|life| life.spawn.is_none());
         let mut moment = Moment {
             facts,
             now,
+            failing,
             limited: timeouts::limited(facts, &waits),
             alone: polls::alone(trace, &waits),
             processes: Process::all(facts, now),
@@ -295,6 +332,7 @@ impl WaitGraph {
             stuck: polls::unpolled(&moment, &waits),
             writers: moment.writers(&waits),
             proven: waits.iter().filter(|wait| moment.is_proven(wait)).map(|wait| wait.task).collect(),
+            now: Some(now),
             ..WaitGraph::default()
         };
         // A task that cannot be polled stays blocked even if its own wait ends, so ignore that wait.
@@ -313,13 +351,33 @@ impl WaitGraph {
         graph.find_ends();
         graph.find_outlooks(&moment, &awake);
         graph.find_causes(&moment, &waits);
+        graph.choose_cases(&moment, &waits);
+        graph.filled = waits.iter().filter_map(|wait| Some((wait.on, moment.objects.filled_by(wait)?))).collect();
+        graph.overdue = overdue::find(&moment, &graph, &waits);
+        graph.find_likely_causes(&moment, &waits);
         graph
+    }
+
+    /// Describes each select that may yet continue by the case for which it really waits.
+    fn choose_cases(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) {
+        for cases in waits.chunk_by(|one, other| one.task == other.task).filter(|cases| cases.len() > 1) {
+            let is_open =
+                |place: &usize| self.outlooks[*place] == Outlook::Continues && self.stuck[*place].blockers.is_empty();
+            let Some(place) = self.place(cases[0].task).filter(is_open) else { continue };
+            let chosen = cases.iter().min_by_key(|wait| moment.objects.rank_of_case(wait));
+            self.stuck[place].wait = *chosen.unwrap_or(&cases[0]);
+        }
     }
 
     /// The index in `stuck` of the blocker's task, if that task is waiting too.
     fn next(&self, blocker: Blocker) -> Option<usize> {
         blocker.task().and_then(|task| self.place(task))
     }
+}
+
+/// The waits that are open right after `event`.
+fn open_at(facts: &Facts<'_>, event: EventId) -> Vec<Wait> {
+    facts.waits().begun_by(event).filter(|wait| wait.covers(event)).collect()
 }
 
 /// Whether `event` has the extra field `name` set to true.
@@ -339,6 +397,8 @@ pub(crate) fn wanted(facts: &Facts<'_>, wait: &Wait) -> Option<Mode> {
 struct Moment<'f, 't> {
     facts: &'f Facts<'t>,
     now: EventId,
+    /// The failure that follows this moment.
+    failing: Option<Failing<'t>>,
     /// The source lines and event kinds whose waits have a timeout.
     limited: FxHashSet<(&'t str, Kind)>,
     /// Processes whose only thread is blocked, and by which wait.

@@ -1,8 +1,9 @@
 //! Reconstructs the periods in which each task was waiting, for example for a lock, a channel, a sleep or an RPC.
 //!
-//! A wait begins with an event such as `lock.wait`, and normally ends with the task's next event. There are three
+//! A wait begins with an event such as `lock.wait`, and normally ends with the task's next event. There are four
 //! exceptions:
 //! - Scheduling events (`task.poll`, `task.pend`, `task.wake`) do not end a wait.
+//! - Nor do a search's notes and injections. A thread has them while it runs the executor for its blocked future.
 //! - The lock release that follows a `cond.wait` is part of that wait.
 //! - A select begins one wait for each case, and they all end together.
 //!
@@ -86,6 +87,13 @@ pub enum WaitOn {
     Poll,
 }
 
+impl WaitOn {
+    /// Whether any task that can reach the object may end the wait, so that the trace names none.
+    pub fn is_for_any_task(self) -> bool {
+        matches!(self, WaitOn::Channel { .. } | WaitOn::Condition(_) | WaitOn::Group(_) | WaitOn::Semaphore(_))
+    }
+}
+
 /// One wait of a task. A select that waits has one for each of its cases, with the same end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Wait {
@@ -105,6 +113,11 @@ impl Wait {
     /// Whether the task is known to wait at the trace's end.
     pub fn is_open(&self) -> bool {
         self.end.is_none() && self.lost.is_none()
+    }
+
+    /// Whether only the passing of time ends it.
+    pub fn is_for_time(&self) -> bool {
+        matches!(self.on, WaitOn::Sleep { .. } | WaitOn::Timer(_))
     }
 
     /// Whether the task is known to wait right after `event`.
@@ -180,6 +193,11 @@ impl<'t> Waits<'t> {
         self.spans.open().map(|place| self.fact(place))
     }
 
+    /// The waits that have ended after at least `ns`, in the order of their begins.
+    pub(crate) fn finished_after(&self, ns: u64) -> impl Iterator<Item = Wait> {
+        self.spans.finished_after(self.trace, ns).map(|place| self.fact(place))
+    }
+
     /// The wait that `event` began.
     pub fn began_at(&self, event: EventId) -> Option<Wait> {
         self.spans.began_at(event).map(|place| self.fact(place))
@@ -226,6 +244,9 @@ impl<'t> Walk<'t, '_> {
             return if kind == Some(Kind::TaskPoll) {
                 self.polled(event, task)
             };
+        }
+        if !self.tasks[task].waits.is_empty() && event.is_of_search() {
+            return;
         }
         if self.tasks[task].is_async {
             return self.step_among_others(event, kind, task);
@@ -378,6 +399,12 @@ impl<'t> Walk<'t, '_> {
 /// [`Event::body`], without decoding a sleep: most waits are sleeps, and a [`Span`] does not keep the duration.
 fn body_of(event: Event<'_>) -> Body<'_> {
     if event.kind() == Some(Kind::Sleep) { Body::Sleep(Sleep::default()) } else { event.body() }
+}
+
+/// Whether the `channel` that `event` uses is nil. The Go runtime records all nil channels as one, under that name.
+pub(crate) fn is_nil_channel(event: Event<'_>, channel: ChannelId) -> bool {
+    let trace = event.trace();
+    trace.source(event.source()).is_go() && trace.tables().channels.name(channel) == "nil"
 }
 
 /// The event kinds that begin and end waits, or that show which task could end them.

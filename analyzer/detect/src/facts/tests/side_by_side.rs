@@ -33,6 +33,18 @@ fn progress_in_one_future_does_not_end_the_wait_of_another() {
 }
 
 #[test]
+fn the_notes_and_injections_of_a_search_end_no_wait() {
+    let jsonl = r#"
+        {"ts":0,"task":"a","kind":"cond.wait","cond":1}
+        {"ts":1,"task":"a","kind":"task.pend","seq":1}
+        {"ts":2,"task":"a","kind":"log","msg":"could pause here","level":"trace","topic":"arrival"}
+        {"ts":3,"task":"a","kind":"fault","what":"pause","rule":0}
+        {"ts":4,"task":"a","kind":"log","msg":"a line of the program","level":"info","topic":"arrival"}
+    "#;
+    assert_eq!(waits(jsonl), [(0, Some(4))]);
+}
+
+#[test]
 fn each_kind_of_wait_has_its_own_end() {
     for (begin, other, end) in [
         (r#""lock.wait","lock":1"#, r#""lock.acquire","lock":2"#, r#""lock.acquire","lock":1"#),

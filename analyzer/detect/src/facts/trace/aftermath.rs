@@ -89,7 +89,7 @@ impl<'t> Aftermath<'t> {
 }
 
 /// The test for which the harness started this thread, if it did.
-pub(super) fn test_of_thread(trace: &Trace, task: TaskId) -> Option<TestId> {
+pub(crate) fn test_of_thread(trace: &Trace, task: TaskId) -> Option<TestId> {
     let first = trace.task_events(task).iter().next()?;
     let test = trace.event(first).test()?;
     let has_its_name = trace.tests().name(test) == trace.tasks().name(task);

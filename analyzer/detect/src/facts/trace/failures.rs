@@ -13,7 +13,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::aftermath::test_of_thread;
 use super::panics::{is_exit_by_panic, last_panic, message, panic_at_exit};
-use crate::kinds::Check;
+use crate::kinds::{Check, Symptom};
 use crate::{course, recorded};
 
 /// A failed test.
@@ -32,15 +32,30 @@ pub struct Failure<'t> {
 }
 
 impl Failure<'_> {
+    /// What the test has observed.
+    pub fn symptom(&self) -> Symptom {
+        course::classify(self.cause, self.message)
+    }
+
     /// The check that has failed, if the test is one of our scenarios.
     pub(crate) fn check(&self, trace: &Trace) -> Option<Check> {
         recorded::check(self.cause, self.message).filter(|_| course::is_in_scenario(trace.event(self.event)))
+    }
+
+    /// Whether the run was stopped because it did not finish. `event` is then its last event.
+    pub(crate) fn is_stop(&self) -> bool {
+        self.cause == Some(recorded::STOPPED)
     }
 
     /// Whether it is at an assertion after which the test panicked or was stopped, and so never reached a verdict itself.
     pub(crate) fn is_before_abort(&self, trace: &Trace) -> bool {
         self.subtest.is_none() && is_failed_assertion(trace.event(self.event))
     }
+}
+
+/// The log index that a failed check was about. Our drivers record it, and a course's tester has it in its `message`.
+pub(crate) fn checked_index(failure: Event<'_>, message: &str) -> Option<u64> {
+    recorded::subject(failure).map_or_else(|| course::number_after(message, &["index"]), |it| it.index)
 }
 
 /// All failed tests, in the trace's order.
@@ -82,7 +97,7 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
                 failures.push(Failure {
                     name: name.unwrap_or_default(),
                     message: panic.map(message).or(body.why).unwrap_or_default(),
-                    cause: end.field(recorded::CAUSE),
+                    cause: end.field(recorded::CAUSE).or_else(|| announced_cause(trace, end.test()?)),
                     event: event.unwrap_or(end).id(),
                     subtest,
                 });
@@ -97,7 +112,8 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
             && let Some(event) = last_panic(trace, task, EventId(u32::MAX))
         {
             let name = trace.tests().name(test);
-            failures.push(Failure { name, message: message(trace.event(event)), event, cause: None, subtest: None });
+            let cause = announced_cause(trace, test);
+            failures.push(Failure { name, message: message(trace.event(event)), event, cause, subtest: None });
         }
     }
     if failures.is_empty() {
@@ -109,6 +125,11 @@ pub(crate) fn failures(trace: &Trace) -> Vec<Failure<'_>> {
     failures.extend(unexplained_exits(trace, &failures));
     failures.sort_by_key(|failure| failure.event);
     failures
+}
+
+/// Looks only in a scenario, because a search for each of thousands of failed tests would take quadratic time.
+fn announced_cause(trace: &Trace, test: TestId) -> Option<&str> {
+    course::is_scenario(&trace.tests().name(test)).then(|| recorded::announced_cause(trace, test))?
 }
 
 /// Returns the name of the task of `event`, if that runs a subtest of `test`.
@@ -204,5 +225,5 @@ fn timed_out(trace: &Trace) -> Option<Failure<'_>> {
     })?;
     let event = EventId(trace.len().checked_sub(1)? as u32);
     let name = trace.event(event).test().map(|test| trace.tests().name(test));
-    Some(Failure { name: name.unwrap_or_default(), message, event, cause: None, subtest: None })
+    Some(Failure { name: name.unwrap_or_default(), message, event, cause: Some(recorded::STOPPED), subtest: None })
 }

@@ -265,7 +265,11 @@ const LONGEST_UNWINDING: usize = 20_000;
 /// The log event that recorded the panic which led to `end`.
 fn said(trace: &Trace, end: Event<'_>) -> Option<EventId> {
     let before = trace.line_events(end.line()?).before(end.id());
-    before.iter().rev().take(LONGEST_UNWINDING).find(|event| is_panic(trace.event(*event)))
+    // An emitter may reuse the id of a task that has ended. What precedes that end belongs to the earlier task.
+    let is_same_end = |event: &Event<'_>| event.kind() == end.kind();
+    let recent = before.iter().rev().take(LONGEST_UNWINDING).map(|event| trace.event(event));
+    let panic = recent.take_while(|event| !is_same_end(event)).find(|event| is_panic(*event))?;
+    Some(panic.id())
 }
 
 /// Finds the panic for a `process.end` that has no task. It is the last panic of a thread that was still running.

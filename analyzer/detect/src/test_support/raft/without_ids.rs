@@ -1,4 +1,4 @@
-//! Property tests of the Raft bug detectors on runs whose messages have no ids, as `sent!` and `received!` record them.
+//! Property tests of the Raft bug detectors on runs whose messages have no ids.
 //!
 //! The simulated network loses, reorders and duplicates messages, and peers crash.
 
@@ -12,12 +12,12 @@ use super::tests::seeds;
 use super::{Fault, Run, run};
 use crate::detect::detector::Thresholds;
 use crate::detect::{self, Verdict};
-use crate::facts::{Facts, Guesses};
+use crate::facts::Facts;
 use crate::testing::trace_and_problems;
 
 /// How much a program records about a message, apart from its digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Detail {
+pub(super) enum Detail {
     /// Its method and Raft's fields.
     Fields,
     /// The same, but a receive does not name the sender.
@@ -32,7 +32,7 @@ enum Detail {
 
 const DETAILS: [Detail; 5] = [Detail::Fields, Detail::NoSender, Detail::Term, Detail::Method, Detail::Nothing];
 
-const CONTENT: [&str; 10] = [
+pub(super) const CONTENT: [&str; 10] = [
     "msg_term",
     "granted",
     "success",
@@ -46,7 +46,7 @@ const CONTENT: [&str; 10] = [
 ];
 
 /// Turns a step of an RPC into an end of a one-way message. Returns `None` for an event that such a program lacks.
-fn as_message(mut event: Map<String, Value>, detail: Detail) -> Option<Map<String, Value>> {
+pub(super) fn as_message(mut event: Map<String, Value>, detail: Detail) -> Option<Map<String, Value>> {
     let (kind, suffix) = match event["kind"].as_str() {
         Some("rpc.send") => ("msg.send", ""),
         Some("rpc.recv") => ("msg.recv", ""),
@@ -91,7 +91,7 @@ fn a_correct_raft_has_pairs_but_no_edge_and_no_finding() {
         for detail in DETAILS {
             let (trace, verdict) = check(&run, detail, None);
             assert_eq!(trace.edges().iter().count(), 0, "seed {seed}, {detail:?}");
-            pairs += Guesses::new(&trace).len();
+            pairs += trace.pairs().all().len();
             for found in verdict.findings {
                 alarms.entry((found.detector, format!("{detail:?}"))).or_insert((seed, found.finding.title));
             }

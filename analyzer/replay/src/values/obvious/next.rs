@@ -182,7 +182,7 @@ impl<'a> Failure<'a> {
 
     /// A run can have several bugs, and only the first has a provenance.
     fn own_provenance(&self) -> Option<&'a Provenance> {
-        let first = self.report.groups().first()?.shown;
+        let first = self.report.groups_from_failure().first()?.shown;
         let is_own = first == self.finding || self.report.findings[first].blames_no_line();
         if is_own { self.provenance } else { None }
     }

@@ -85,7 +85,7 @@ fn result<'r>(report: &'r Report, group: &Group, severity: Severity, paths: &mut
     let causes: Vec<_> = group.causes.iter().map(|cause| &*report.findings[*cause].id).collect();
     let mut text = line(&finding.title);
     let test = finding.test.as_deref().unwrap_or_default();
-    let note = if group.is_unrelated { crate::report::text::UNRELATED } else { "" };
+    let note = group.missing_link().unwrap_or_default();
     for (label, value) in [("Test", test), ("Note", note), ("Caused by", &causes.join(", ")), ("Fix", &finding.fix)] {
         text.extend((!value.is_empty()).then(|| format!("\n{label}: {}", line(value))));
     }

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::io::{self, Write};
 
-use peerscope_detect::facts::Guesses;
 use peerscope_trace::model::Trace;
 use serde::Serialize;
 
@@ -59,7 +58,6 @@ impl Filtered<'_> {
     /// If writing to `out` fails.
     pub fn write_json(self, out: &mut dyn Write, is_whole: bool) -> io::Result<()> {
         let trace = self.trace;
-        let guesses = if is_whole { Guesses::new(trace) } else { Guesses::default() };
         for event in self.events() {
             let line = LineDto {
                 event: is_whole.then_some(event.id().0),
@@ -73,7 +71,7 @@ impl Filtered<'_> {
                 kind: event.kind_name(),
                 text: describe(event),
                 name: primitive_of(event).and_then(|primitive| primitive.label.or(primitive.recorded)),
-                guessed: guesses.send_of(event.id()).map(|send| send.0),
+                guessed: if is_whole { trace.pairs().send_of(event.id()).map(|send| send.0) } else { None },
                 src: event.src(),
                 test: event.test().map(|test| trace.tests().name(test)),
                 cluster: event.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),

@@ -2,12 +2,16 @@
 
 use peerscope_format::filter::{Level, PANIC_TOPIC};
 use peerscope_format::print::{self, Line};
-use peerscope_format::vocabulary::Kind;
+use peerscope_format::vocabulary::{Invariant, Kind};
 use peerscope_trace::model::{Event, PeerId, TestId, Trace};
 
-use super::{MAX_TEXT, filed_term, guessed_term};
+use super::MAX_TEXT;
+use super::terms::{filed_term, guessed_term, next_term};
 use crate::report::Style;
 use crate::report::escape::clip;
+
+/// The topic of what Go has printed with package `fmt`, and of the lines of a Rust logger in a simulation.
+pub(crate) const PRINTED_TOPIC: &str = "printed";
 
 /// Appends the heading above the lines of a test.
 pub(crate) fn name_test(trace: &Trace, test: Option<TestId>, style: Style, text: &mut String) {
@@ -27,17 +31,28 @@ pub(crate) fn label_of(trace: &Trace, peer: PeerId) -> String {
 
 /// Returns the line that shows `event` with this text. The text of an event that is no log line implies its topic.
 pub(crate) fn line_of<'a>(event: Event<'a>, peer: Option<&'a str>, message: &'a str) -> Line<'a> {
-    let level = event.level().and_then(Level::from_name);
+    let level = own_level(event);
     let is_log_line = event.kind() == Some(Kind::Log);
-    // The message of a panic says what it is. A simulation gives the topic `printed` to all lines of a Rust logger.
-    let has_own_topic = is_log_line && !matches!(event.topic(), Some(PANIC_TOPIC | "printed"));
+    // The message of a panic says what it is.
+    let has_own_topic = is_log_line && !matches!(event.topic(), Some(PANIC_TOPIC | PRINTED_TOPIC));
     let term = filed_term(event);
     Line {
         peer,
         term: term.or(guessed_term(event)),
+        next_term: next_term(event),
         is_term_guessed: term.is_none(),
         topic: if has_own_topic { event.topic() } else { None },
         level: if is_log_line { level } else { level.or(event.kind().map(Level::of)) },
         message,
     }
+}
+
+/// The level of `event`, if it is not that of its kind.
+pub(crate) fn own_level(event: Event<'_>) -> Option<Level> {
+    if is_violation(event) { Some(Level::Warn) } else { event.level().and_then(Level::from_name) }
+}
+
+/// Whether `event` is an `invariant!` that does not hold.
+pub(crate) fn is_violation(event: Event<'_>) -> bool {
+    event.typed::<Invariant<'_>>().is_some_and(|invariant| invariant.holds == Some(false))
 }

@@ -35,6 +35,36 @@ fn filters_leave_the_rest_out() {
 }
 
 #[test]
+fn a_line_of_the_section_that_changed_the_term_is_listed_under_both() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":10,"peer":0,"task":1,"term":1,"kind":"log","msg":"earlier"}
+        {"ts":20,"peer":0,"task":1,"term":1,"kind":"log","msg":"either"}
+        {"ts":21,"peer":0,"task":1,"term":1,"kind":"log","msg":"exactly old","exact_term":1}
+        {"ts":22,"peer":0,"task":1,"term":1,"kind":"log","msg":"exactly new","exact_term":2}
+        {"ts":23,"peer":0,"task":2,"term":1,"kind":"log","msg":"other task"}
+        {"ts":24,"peer":1,"task":1,"term":1,"kind":"log","msg":"other peer"}
+        {"ts":30,"peer":0,"task":1,"term":2,"kind":"term","section_ns":15}
+        {"ts":40,"peer":0,"task":1,"term":2,"kind":"log","msg":"later"}
+        {"ts":50,"peer":0,"task":1,"term":3,"kind":"term"}
+        "#,
+    );
+    let listed = |term| {
+        let events = trace.events().filter(|event| is_in_term(*event, term));
+        Vec::from_iter(events.map(describe))
+    };
+    assert_eq!(listed(1), ["earlier", "either", "exactly old", "other task", "other peer"]);
+    assert_eq!(listed(2), ["either", "exactly new", "term 2", "later"]);
+    assert_eq!(listed(3), ["term 3"]);
+
+    let mut out = Vec::new();
+    write(&trace, &Options::default(), &mut out, Style::Plain).expect("writing to a Vec cannot fail");
+    let text = String::from_utf8(out).expect("UTF-8");
+    let with_both = Vec::from_iter(text.lines().filter(|line| line.contains(" t1/2 ")));
+    assert!(matches!(with_both[..], [only] if only.ends_with("either")), "{text}");
+}
+
+#[test]
 fn a_line_names_its_author_and_leaves_out_what_is_absent() {
     let trace = trace_from_jsonl(
         r#"
@@ -62,7 +92,7 @@ fn an_event_without_a_peer_spans_all_columns() {
         "#,
     );
     let mut out = Vec::new();
-    let options = Options { columns: true, width: 80, ..Options::default() };
+    let options = Options { columns: true, width: 80, long_lines: LongLines::Wrapped, ..Options::default() };
     write(&trace, &options, &mut out, Style::Plain).expect("writing to a Vec cannot fail");
     let text = String::from_utf8(out).expect("UTF-8");
     let lines: Vec<_> = text.lines().collect();

@@ -78,7 +78,8 @@ impl Provenance {
     pub fn of_loops(facts: &Facts<'_>, report: &Report, root: Option<&Path>) -> Provenance {
         let trace = facts.trace();
         // A trace can hold several tests, and `report` can be that of one.
-        let first = report.groups().first().map(|group| &report.findings[group.shown]).filter(|it| is_symptom(it));
+        let first =
+            report.groups_from_failure().first().map(|group| &report.findings[group.shown]).filter(|it| is_symptom(it));
         let cited = first.and_then(|it| it.witnesses.first()).filter(|it| (it.event as usize) < trace.len());
         let test = cited.map(|witness| trace.event(EventId(witness.event)).test());
         let mut failures = facts.failures().iter().map(|it| it.event);
@@ -88,8 +89,11 @@ impl Provenance {
         let (failure, mut seen) = (trace.event(failure), FxHashSet::default());
         let recent = (0..=failure.id().0).rev().take(MAX_EVENTS).map(|id| trace.event(EventId(id)));
         let last = recent.filter(|event| event.test() == failure.test() && seen.insert(event.task()));
-        let open = last.filter(|event| {
-            event.peer().is_none() && event.kind() != Some(Kind::TaskEnd) || event.task() == failure.task()
+        // The loop of a Raft's test only shows that it has waited. The counts say what the cluster did in that time.
+        let shows_test = first.is_none_or(|it| it.counts().is_none());
+        let open = last.filter(|event| match event.task() == failure.task() {
+            true => shows_test,
+            false => event.peer().is_none() && event.kind() != Some(Kind::TaskEnd),
         });
         let mut loops = Vec::from_iter(open.filter_map(|event| Loop::of(trace, event.task()?, failure)));
         loops.sort_by_key(|it| Reverse(it.waited_ns));

@@ -1,6 +1,6 @@
 //! What the story of a failure is about: its finding, its first event and its request.
 
-use peerscope_detect::course::{self, Symptom};
+use peerscope_detect::course::Symptom;
 use peerscope_detect::detect::registry;
 use peerscope_detect::diagnose::request::{self, FailedRequest};
 use peerscope_detect::facts::Facts;
@@ -38,7 +38,7 @@ impl FindingNote {
 
 /// The finding that the story of a failure is about. A wrong result is often far from the request that a rule has caught.
 pub fn subject<'r>(facts: &Facts<'_>, report: &'r Report) -> Option<&'r FindingNote> {
-    let groups = report.groups();
+    let groups = report.groups_from_failure();
     let mut roots = groups.iter().filter(|group| group.depth == 0).map(|group| &report.findings[group.shown]);
     let first = roots.next()?;
     let is_unexplained = first.detector == TEST_FAILED || first.blames_no_line();
@@ -48,13 +48,13 @@ pub fn subject<'r>(facts: &Facts<'_>, report: &'r Report) -> Option<&'r FindingN
 
 /// Whether the test failed because the program used too much space or too many RPCs. Its results may all be right.
 fn exceeds_limit(facts: &Facts<'_>) -> bool {
-    let symptom = facts.failures().first().map(|failure| course::classify(failure.message));
+    let symptom = facts.failures().first().map(|failure| failure.symptom());
     matches!(symptom, Some(Symptom::Size | Symptom::RpcCount))
 }
 
 /// Whether the test failed because something did not happen in time.
 pub fn is_wait(facts: &Facts<'_>) -> bool {
-    let symptom = facts.failures().first().map(|failure| course::classify(failure.message));
+    let symptom = facts.failures().first().map(|failure| failure.symptom());
     matches!(symptom, None | Some(Symptom::Hang | Symptom::RemovedGroup | Symptom::NoAgreement | Symptom::NoLeader))
 }
 

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use std::hash::Hash;
 
 use peerscope_detect::describe::Words;
+use peerscope_detect::detect::chains;
 use peerscope_detect::facts::{Facts, Outlook, Root, WaitGraph};
 use peerscope_detect::finding::Severity;
-use peerscope_trace::model::{Dense, PeerId, TaskId, Trace};
+use peerscope_trace::model::{Dense, PeerId, TaskId};
 use rustc_hash::FxHashMap;
 
 use super::TaskNote;
@@ -49,7 +50,7 @@ impl Block {
             }
             (Outlook::Hung, _) => (format!("hung: {title}"), Ink::Of(Severity::Error)),
             (Outlook::Uncertain(doubt), _) => (format!("possibly hung: {title} (unconfirmed: {doubt})"), Ink::Strong),
-            (Outlook::Idle, _) => (format!("idle: {title}"), Ink::Strong),
+            (Outlook::Idle, _) => (format!("not counted as hung: {title}"), Ink::Strong),
             _ => (title.into(), Ink::Strong),
         };
         Block { title, ink, cycle_tasks: Vec::new(), blocked: Vec::new() }
@@ -97,7 +98,7 @@ pub(super) fn blocks(
     }
     for (place, (task, note)) in waiting.iter().enumerate().filter(|(place, _)| !in_cycle[*place]) {
         let Some(stuck) = graph.of(*task) else { continue };
-        let new = || Block::new(&heading(facts.trace(), stuck.root, from_slots), stuck.root, note.outlook);
+        let new = || Block::new(&heading(facts, graph, stuck.root, from_slots), stuck.root, note.outlook);
         blocks.entry((rank(note.outlook), block_of(stuck.root))).or_insert_with(new).blocked.push(place);
     }
     blocks.into_values().collect()
@@ -118,8 +119,15 @@ fn block_of(root: Root) -> (u32, usize) {
     }
 }
 
-fn heading(trace: &Trace, root: Root, from_slots: bool) -> String {
-    let words = Words(trace);
+/// The heading under which the report lists `task`, whose chain ends in `root`.
+pub(crate) fn verdict(facts: &Facts<'_>, graph: &WaitGraph, task: TaskId, root: Root) -> String {
+    let title =
+        if graph.is_task_in_cycle(task) { "part of a cycle".into() } else { heading(facts, graph, root, false) };
+    Block::new(&title, root, facts.outlook(graph, task)).title
+}
+
+fn heading(facts: &Facts<'_>, graph: &WaitGraph, root: Root, from_slots: bool) -> String {
+    let (trace, words) = (facts.trace(), Words(facts.trace()));
     match root {
         Root::Cycle(_) => "blocked by a cycle".into(),
         Root::HolderEnded { acquire, .. } => {
@@ -131,9 +139,10 @@ fn heading(trace: &Trace, root: Root, from_slots: bool) -> String {
         Root::NotHandled(_) if from_slots => "waiting for replies to requests that no task is handling".into(),
         Root::NotHandled(_) => "waiting for replies to requests that were not received".into(),
         Root::Unknown => "waiting for a task that the trace does not identify".into(),
+        Root::Running(task) if graph.of(task).is_some() => "waiting for a task that has ended".into(),
         Root::Running(task) => {
             let of = trace.lifetime(task).peer.map_or_else(String::new, |peer| format!(" of {}", words.peer(peer)));
-            format!("blocked by {}{of}, which is not waiting", words.task(task))
+            format!("blocked by {}{of}, which {}", words.task(task), chains::without_wait(facts, graph, task))
         }
         Root::Sleeping(_) => "sleeping, waiting with a timeout, or blocked by such a task".into(),
     }

@@ -74,6 +74,7 @@ impl Dump {
             self.groups.entry(key).or_default().push(self.notes.len());
         }
         self.notes.push(TaskNote {
+            id: event.task(),
             task: event.task().map(|task| event.trace().tasks().id(task).to_string()).unwrap_or_default(),
             name: text("function").to_owned(),
             peer: None,
@@ -81,6 +82,8 @@ impl Dump {
             since_ts: event.ts(),
             for_ns: event.field("minutes").unwrap_or(0_u64).saturating_mul(MINUTE_NS),
             src: event.src().map(str::to_owned),
+            callers: Vec::new(),
+            stack: None,
             waits: is_blocked.then(|| format!("waits in {state} {object}").trim_end().to_owned()),
             root: is_blocked.then_some("unknown"),
             last_operation: None,

@@ -39,13 +39,16 @@ impl Stalls {
         Stalls { after_ns, reported: BTreeSet::new() }
     }
 
-    /// Whether `report`, which is newer than those passed before, shows a hang that has not been reported.
+    /// Whether `report`, which is newer than those passed before, shows a hang or an overdue wait that has not been
+    /// reported.
     pub fn are_new_in(&mut self, report: &StuckReport) -> bool {
-        let lasting = || report.hung().filter(|note| note.unchanged_ns >= self.after_ns);
-        let is_new = lasting().any(|note| !self.reported.contains(&note.cause));
+        let hung = report.hung().map(|note| (&note.cause, note.unchanged_ns));
+        let stalls = Vec::from_iter(hung.chain(report.overdue.iter().map(|chain| (&chain.cause, chain.for_ns))));
+        let is_new =
+            stalls.iter().any(|(cause, lasted_ns)| *lasted_ns >= self.after_ns && !self.reported.contains(*cause));
         // A report shows all hung tasks, also those that have waited only briefly.
-        let shown = report.hung().filter(|note| is_new || self.reported.contains(&note.cause));
-        self.reported = shown.map(|note| note.cause.clone()).collect();
+        let shown = stalls.into_iter().filter(|(cause, _)| is_new || self.reported.contains(*cause));
+        self.reported = shown.map(|(cause, _)| cause.clone()).collect();
         is_new
     }
 }
@@ -71,6 +74,11 @@ impl StuckReport {
         lasting.any(|note| matches!(note.outlook, Outlook::Hung | Outlook::Uncertain(_)))
     }
 
+    /// Whether a wait is overdue, and has lasted for `ns`.
+    pub fn has_overdue_wait(&self, ns: u64) -> bool {
+        self.overdue.iter().any(|chain| chain.for_ns >= ns)
+    }
+
     /// Whether a task is hung or possibly hung.
     pub fn may_hang(&self) -> bool {
         self.may_have_hung_for(0)
@@ -92,12 +100,18 @@ mod tests {
 
     const SECOND: u64 = 1_000_000_000;
 
+    /// The trace of a program that is still alive after `seconds`.
+    fn observed(jsonl: &str, seconds: u64) -> Trace {
+        let meta = format!(r#""stopped_at":{},"stopped_why":"observed""#, seconds * SECOND);
+        trace_from_jsonl(&format!("{{\"peerscope\":1,\"unit\":\"ns\",\"meta\":{{{meta}}}}}\n{jsonl}"))
+    }
+
     /// Takes a report of `jsonl` at each of `seconds`, and returns whether each one shows a new stall of at least 5 s.
     fn reported(jsonl: &str, seconds: &[u64]) -> Vec<bool> {
-        let trace = trace_from_jsonl(jsonl);
         let mut stalls = Stalls::new(5 * SECOND);
-        let mut look =
-            |now: &u64| stalls.are_new_in(&StuckReport::live(&trace, &[], &[Some(now * SECOND)], Evidence::Events));
+        let mut look = |now: &u64| {
+            stalls.are_new_in(&StuckReport::live(&observed(jsonl, *now), &[], &[Some(now * SECOND)], Evidence::Events))
+        };
         seconds.iter().map(&mut look).collect()
     }
 
@@ -123,12 +137,13 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_lock_holder_is_not_a_hang() {
+    fn a_silent_lock_holder_is_reported_once_but_never_stops_the_run() {
         let jsonl = r#"
             {"ts":0,"task":1,"kind":"lock.acquire","lock":"raft","seq":1}
             {"ts":0,"task":2,"kind":"lock.wait","lock":"raft"}
         "#;
-        assert_eq!(reported(jsonl, &[60]), [false]);
+        assert_eq!(reported(jsonl, &[4, 60, 61]), [false, true, false]);
+        assert!(!is_stopped(observed(jsonl, 60)));
     }
 
     #[test]

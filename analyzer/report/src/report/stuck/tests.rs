@@ -24,7 +24,7 @@ fn text(at: Option<EventId>) -> String {
 #[test]
 fn each_waiting_task_shows_its_line_start_time_and_blocker() {
     let expected = "\
-2 tasks wait, 0 not waiting, at 5.000 ms (event 5)
+2 tasks wait, 0 others, at 5.000 ms (event 5)
 
 cycle: 1 task of peer 0 waits for itself
   task 1 of peer 0 waits for lock `raft`, which it already holds, since 5.000 ms at raft.rs:77
@@ -54,7 +54,7 @@ fn a_cycle_is_reported_once_and_each_hop_has_its_line() {
         .write_text(&mut out, Style::Plain, WIDTH)
         .expect("writing to a Vec cannot fail");
     let expected = "\
-5 tasks wait, 0 not waiting, at 7.000 ms (event 7)
+5 tasks wait, 0 others, at 7.000 ms (event 7)
 
 cycle: 2 tasks of peers 0 and 1 wait for each other
   task 1 of peer 0 waits for lock `b` of peer 1, held by task 2, since 3.000 ms at bank.rs:2
@@ -76,8 +76,8 @@ sleeping, waiting with a timeout, or blocked by such a task
 #[test]
 fn at_an_earlier_moment_less_had_happened() {
     let text = text(Some(EventId(2)));
-    assert!(text.starts_with("1 task waits, 1 not waiting, at 2.000 ms (event 2)\n"), "{text}");
-    assert!(text.contains("blocked by task 1 of peer 0, which is not waiting"), "{text}");
+    assert!(text.starts_with("1 task waits, 1 other, at 2.000 ms (event 2)\n"), "{text}");
+    assert!(text.contains("blocked by task 1 of peer 0, which is running, or blocked in untracked code"), "{text}");
     assert!(text.contains("task 1 of peer 0, holds lock `raft`, last seen at 1.000 ms at raft.rs:40"), "{text}");
 }
 
@@ -121,7 +121,7 @@ fn panics_are_reported_with_what_was_held() {
         .write_text(&mut out, Style::Plain, WIDTH)
         .expect("writing to a Vec cannot fail");
     let expected = "\
-1 task waits, 0 not waiting, at 4.000 ms (event 4)
+1 task waits, 0 others, at 4.000 ms (event 4)
 
 blocked by task 1 of peer 0, which ended without releasing its lock
   task 2 of peer 0 waits for lock `raft`, held by task 1 of peer 0, since 4.000 ms at raft.rs:90
@@ -148,7 +148,7 @@ fn a_wait_that_any_task_can_end_names_the_last_to_do_so() {
         .write_text(&mut out, Style::Plain, WIDTH)
         .expect("writing to a Vec cannot fail");
     let expected = "\
-2 tasks wait, 1 not waiting, at 5.000 ms (event 4)
+2 tasks wait, 1 other, at 5.000 ms (event 4)
 
 waiting for a task that the trace does not identify
   task 1 waits to send on channel `c`, since 1.000 ms at main.rs:2
@@ -156,7 +156,7 @@ waiting for a task that the trace does not identify
   task 3 waits on condition `done`, since 3.000 ms at main.rs:8
       task 2, which has ended, last notified it at 2.000 ms at main.rs:5, before the wait began
 
-not waiting, as far as the trace shows
+running, or blocked in untracked code
   task 4, last seen at 5.000 ms at main.rs:9
 ";
     assert_eq!(String::from_utf8(out).expect("UTF-8"), expected);

@@ -16,7 +16,7 @@ use peerscope_trace::text::enumerate;
 use self::relatives::Relatives;
 use self::room::{Link, Parts, Priority};
 use super::steps::{EventNumbers, Steps, stamp};
-use super::{MAX_TITLE, WIDTH, finding, has_proven_error};
+use super::{MAX_TITLE, UNLINKED, WIDTH, finding, has_proven_error};
 use crate::report::escape::clip;
 use crate::report::provenance::{Place, Provenance, is_symptom};
 use crate::report::style::{Ink, Style};
@@ -61,7 +61,7 @@ impl Digest<'_> {
         let note = &self.report.findings[self.finding];
         // A finding that follows its cause has its title beside its steps.
         let comes_first = self.bug(&groups).first().is_none_or(|first| first.occurrences.contains(&self.finding));
-        if comes_first && self.is_new(note.message()) {
+        if comes_first && self.leading(&groups).is_none() && self.is_new(note.message()) {
             let title = clip(&note.title, MAX_TITLE);
             parts.add(Priority::Essential, |pen| pen.paragraph(Ink::Strong, INDENT, WIDTH, &title))?;
         }
@@ -83,6 +83,12 @@ impl Digest<'_> {
             self.add_steps(&mut parts, cause)?;
             self.add_heading(&mut parts, "then", note)?;
         }
+        let leading = self.leading(&groups);
+        if let Some(first) = leading.map(|group| &self.report.findings[group.shown]) {
+            self.add_heading(&mut parts, "first", first)?;
+            self.add_steps(&mut parts, first)?;
+            self.add_heading(&mut parts, &format!("{UNLINKED},"), note)?;
+        }
         // A failed assertion that follows its cause has nothing to add to its message.
         if cause.is_none() || note.detector != TEST_FAILED {
             self.add_steps(&mut parts, note)?;
@@ -91,7 +97,7 @@ impl Digest<'_> {
             self.add_provenance(&mut parts, provenance)?;
         }
         if let Some(own) = bug.get(own) {
-            let relatives = Relatives::of(self.report, &groups, own, &bug[0]);
+            let relatives = Relatives::of(self.report, &groups, own, leading.unwrap_or(&bug[0]));
             self.add_consequences(&mut parts, &relatives.consequences, has_proven_error(self.report, bug))?;
             self.add_others(&mut parts, relatives)?;
         }
@@ -123,6 +129,13 @@ impl Digest<'_> {
             return &bug[own..=own + consequences];
         }
         bug
+    }
+
+    /// Returns the finding that goes before its own, if that is a failure which nothing explains.
+    fn leading<'g>(&self, groups: &'g [Group]) -> Option<&'g Group> {
+        let note = &self.report.findings[self.finding];
+        let is_unexplained = note.detector == TEST_FAILED && note.caused_by.is_empty();
+        groups.iter().find(|group| group.precedes_failure).filter(|_| is_unexplained && self.names_others)
     }
 
     fn is_new(&self, sentence: &str) -> bool {
@@ -175,7 +188,8 @@ impl Digest<'_> {
             parts.add(quote, |pen| steps.write_quote(pen, index, &quoted))?;
             parts.add(quote, |pen| steps.write_calls(pen, index, &quoted))?;
         }
-        Ok(())
+        let counts = if are_context { Priority::Nearby(0) } else { Priority::Step(0, Link::Direct) };
+        parts.add(counts, |pen| crate::report::counts::write(pen, note, INDENT))
     }
 
     fn add_provenance(&self, parts: &mut Parts, provenance: &Provenance) -> io::Result<()> {

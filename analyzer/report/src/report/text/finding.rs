@@ -68,7 +68,8 @@ pub(super) fn proof(pen: &mut Pen<'_>, report: &Report, group: &Group, indent: u
         context.push_str(&format!(", {} {}", relation(report, group), causes.join(", ")));
     }
     pen.paragraph(Ink::Faint, indent, WIDTH, &context)?;
-    witnesses(pen, report, &note.witnesses, indent, if in_full { usize::MAX } else { MAX_WITNESSES })
+    witnesses(pen, report, &note.witnesses, indent, if in_full { usize::MAX } else { MAX_WITNESSES })?;
+    crate::report::counts::write(pen, note, indent)
 }
 
 pub(crate) fn fix(pen: &mut Pen<'_>, note: &FindingNote, indent: usize) -> io::Result<()> {

@@ -195,7 +195,12 @@ impl Cause {
 
     /// The first line of a report: `flaky, map order: TEXT`. It is not escaped.
     pub fn headline(&self) -> String {
-        format!("flaky, {}: {}", self.kind.label(), self.text)
+        format!("{}: {}", self.frequency(), self.text)
+    }
+
+    /// Its first part, which says when the test fails: `flaky, map order`.
+    pub fn frequency(&self) -> String {
+        format!("flaky, {}", self.kind.label())
     }
 
     /// Writes `cause.json` in `dir`, which must exist.

@@ -2,6 +2,7 @@
 
 use peerscope_detect::facts::Facts;
 use peerscope_format::vocabulary::Kind;
+use peerscope_trace::model::Edge;
 
 use super::lanes::{Lanes, Owner};
 use super::{Arrow, ArrowKind, Step, StepKind, links, text};
@@ -36,7 +37,12 @@ pub(super) fn connect(facts: &Facts<'_>, lanes: &Lanes, steps: &mut Vec<Step>) -
 /// Returns the arrows from the `earlier` steps to the one that follows them.
 fn incoming(facts: &Facts<'_>, earlier: &[Step], step: &Step) -> Vec<Arrow> {
     let mut sources = links::sources(facts, facts.trace().event(step.event));
-    let pair = facts.guesses().received_at(step.event);
+    // An edge through a channel starts just before the send, which is the step that the reader knows.
+    for source in &mut sources {
+        let send = Edge { taker: step.event, giver: *source }.channel_send(facts.trace());
+        *source = send.filter(|send| earlier.iter().any(|it| it.event == *send)).unwrap_or(*source);
+    }
+    let pair = facts.trace().pairs().received_at(step.event);
     sources.extend(pair.map(|pair| pair.send));
     let guess = pair.filter(|pair| !pair.is_exact).map(|pair| pair.send);
     let arrow = |(row, from): (usize, &Step)| {

@@ -1,14 +1,24 @@
 //! Computes the role, term and network state of each Raft peer over time. Diagrams draw each period as a *band*.
 
-use peerscope_detect::facts::{Facts, Link, PeerStates, steps_with_downtime};
+use peerscope_detect::facts::{Facts, Link, PeerStates, Role, steps_with_downtime};
+use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Dense, Event, EventId, PeerId};
+
+use crate::words::answers::candidacy_term;
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Band<'a> {
     pub(crate) role: Option<&'a str>,
     pub(crate) term: Option<u64>,
     pub(crate) fault: Option<&'static str>,
+}
+
+impl Band<'_> {
+    /// Whether the peer runs, and is disconnected or partitioned.
+    pub(crate) fn is_cut_off(self) -> bool {
+        self.fault.is_some_and(|fault| fault != "stopped")
+    }
 }
 
 /// What a peer has recorded before its latest crash no longer holds.
@@ -67,6 +77,7 @@ impl<'a> Bands<'a> {
                 let role = facts.roles().stated_at(peer, state.incarnation, event.id());
                 let role = role
                     .filter(|role| role.covers(event.id()) && Some(role.begin) > crash.until)
+                    .filter(|role| &*role.role != "candidate" || term.is_none_or(|it| stands(facts, role, Term(it))))
                     .map(|role| &*role.role);
                 let band = match state.link {
                     _ if state.is_stopped => Band { fault: Some("stopped"), ..Band::default() },
@@ -91,4 +102,20 @@ impl<'a> Bands<'a> {
         let changes = self.of(peer);
         changes[..changes.partition_point(|(at, _)| *at <= event)].last().map(|(_, band)| *band).unwrap_or_default()
     }
+}
+
+/// Whether the candidate of `role` stands in `term`. A peer changes its role and its term in two steps, and between them
+/// it has a role in a term for which it never stood.
+fn stands(facts: &Facts<'_>, role: &Role, term: Term) -> bool {
+    let trace = facts.trace();
+    let Some(first) = candidacy_term(trace.event(role.begin)).or(role.term) else { return true };
+    if term <= first {
+        return term == first;
+    }
+    let mut ballots = facts.ballots().of(role.peer, term).iter();
+    if let Some(ballot) = ballots.find(|ballot| trace.event(ballot.event).incarnation() == role.incarnation) {
+        return ballot.candidate == role.peer;
+    }
+    let next = role.end.and_then(|end| facts.roles().stated_at(role.peer, role.incarnation, end));
+    !next.is_some_and(|next| &*next.role == "follower" && next.term == Some(term))
 }

@@ -86,6 +86,10 @@ impl<'t> Stories<'_, 't> {
         for peer in peers {
             selection.add_lane(*peer);
         }
+        // Diagrams that are given their lanes stand side by side, and must keep the same ones.
+        if peers.is_empty() {
+            selection.add_unreachable_peers();
+        }
         Some(self.arrange(selection, self.facts.trace().is_simulated()))
     }
 

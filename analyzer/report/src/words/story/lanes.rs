@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use peerscope_detect::facts::Facts;
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{ClientId, Event, PeerId, TaskId, Trace};
 
@@ -26,7 +27,10 @@ impl Owner {
     pub(crate) fn name(self, trace: &Trace) -> String {
         match self {
             Owner::Peer(peer) => names::peer(trace, peer),
-            Owner::Task(task) if names::short_task(trace, task).starts_with("task ") => names::short_task(trace, task),
+            // A name that the program has given, such as `task 3`, may need no number either.
+            Owner::Task(task) if names::own_name(trace, task).is_none_or(|own| own.starts_with("task ")) => {
+                names::short_task(trace, task)
+            }
             Owner::Task(task) => names::task(trace, task),
             Owner::Client(client) => names::thing("client", &trace.tables().clients, client),
             Owner::Other => "other".into(),
@@ -125,13 +129,15 @@ impl Lanes {
     }
 
     /// Returns the name of each lane, and what distinguishes it from others with that name.
-    pub(super) fn headings(&self, trace: &Trace, steps: &[Step]) -> Vec<(String, String)> {
+    pub(super) fn headings(&self, facts: &Facts<'_>, steps: &[Step]) -> Vec<(String, String)> {
+        let trace = facts.trace();
         let heading = |(lane, owner): (usize, &Owner)| match *owner {
             Owner::Peer(peer) => (owner.name(trace), self.scope_of(trace, peer)),
             Owner::Task(task) => {
                 // A pool thread serves other peers at other times.
                 let own = steps.iter().find(|step| step.lane == lane && step.actor.is_none());
-                let peer = own.and_then(|step| trace.event(step.event).peer()).map(|peer| names::peer(trace, peer));
+                let peer = own.and_then(|step| trace.event(step.event).peer()).or_else(|| facts.peer_of_task(task));
+                let peer = peer.map(|peer| names::peer(trace, peer));
                 let start = names::spawned_at(trace, task).map(|src| names::name(names::file_name(src)));
                 (task_name(trace, task), peer.or(start).unwrap_or_default())
             }

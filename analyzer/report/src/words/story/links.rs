@@ -72,7 +72,8 @@ pub(super) fn exchange(facts: &Facts<'_>, event: Event<'_>) -> (Vec<EventId>, Ve
             all.into_iter().flatten().partition(|id| *id <= event.id())
         }
         None if matches!(own.kind(), Some(Kind::MsgRecv | Kind::ChanReceived)) && is_receive(facts, own) => {
-            let by_content = facts.guesses().send_of(own.id());
+            let by_content =
+                facts.trace().pairs().received_at(own.id()).filter(|pair| !pair.is_edge).map(|pair| pair.send);
             (sources(facts, own).into_iter().chain(by_content).chain([own.id()]).collect(), Vec::new())
         }
         None => Default::default(),

@@ -3,13 +3,14 @@
 use std::iter::successors;
 
 use peerscope_detect::detect::registry;
+use peerscope_detect::facts::Facts;
 use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_format::value::Id;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{Event, EventId, PeerId, Trace};
 
 use super::lanes::{Lanes, MAX_LANES, Owner};
-use super::{Step, StepKind, Stories, links, protocol, text};
+use super::{Step, StepKind, Stories, links, losses, protocol, text};
 use crate::plumbing::{is_injection, is_synchronization};
 use crate::report::provenance::{self, diagram};
 use crate::report::twin::{Cause, CauseKind, Operation, Order};
@@ -29,6 +30,16 @@ const NEAR: usize = 6;
 pub(crate) fn witnesses(finding: &FindingNote) -> impl Iterator<Item = (usize, &WitnessNote)> {
     let omitted = MAX_WITNESSES / 2..finding.witnesses.len().saturating_sub(MAX_WITNESSES / 2);
     (1..).zip(&finding.witnesses).filter(move |(number, _)| !omitted.contains(&(number - 1)))
+}
+
+/// Whether the witness of `finding` at `event` already has the event's fields in its text.
+fn lists_fields(facts: &Facts<'_>, finding: &FindingNote, event: Event<'_>) -> bool {
+    let is_request = matches!(event.kind(), Some(Kind::RpcSend | Kind::RpcRecv | Kind::MsgSend | Kind::MsgRecv));
+    match finding.detector {
+        registry::INVALID_STEP => is_request,
+        TEST_FAILED => is_request || facts.waits().began_at(event.id()).is_none(),
+        _ => false,
+    }
 }
 
 pub(super) struct Selection<'s, 'a, 't> {
@@ -104,6 +115,27 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         self.lanes.add(Owner::Peer(peer));
     }
 
+    /// Gives a lane to each peer that a lost message is for, and to the others that are cut off, as far as they fit.
+    pub(super) fn add_unreachable_peers(&mut self) {
+        if !self.lanes.has_peers() {
+            return;
+        }
+        let shown = self.steps.iter().filter(|step| step.actor.is_none());
+        let events = Vec::from_iter(shown.map(|step| self.trace.event(step.event)));
+        for peer in events.iter().filter_map(|event| losses::addressee(self.stories, *event)) {
+            self.lanes.add(Owner::Peer(peer));
+        }
+        let peers = self.trace.peers();
+        for peer in peers.ids() {
+            let is_in_cluster =
+                |event: &&Event<'_>| event.peer().is_some_and(|it| peers.scope(it) == peers.scope(peer));
+            let is_cut_off = |event: &Event<'_>| self.stories.bands.at(peer, event.id()).is_cut_off();
+            if self.lanes.all.len() < MAX_LANES && events.iter().filter(is_in_cluster).any(is_cut_off) {
+                self.lanes.add(Owner::Peer(peer));
+            }
+        }
+    }
+
     /// Returns the steps in order, and their lanes.
     pub(super) fn finish(self) -> (Vec<Step>, Lanes) {
         let Selection { stories, trace, mut lanes, mut steps } = self;
@@ -134,6 +166,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             text: text::sentence(self.stories.facts, event, self.lanes.owner(event)),
             fields: text::holders(self.stories.facts, event).unwrap_or_else(|| text::fields(event)),
             src: event.src().map(|src| safe(src, MAX_TEXT)),
+            loss: None,
             gap: None,
             actor: None,
             statement: None,
@@ -172,10 +205,11 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             let is_responsible = event.id() == responsible.id();
             let kind = if is_responsible { StepKind::Responsible(number) } else { StepKind::Witness(number) };
             let mut step = Step { text: safe(&witness.text, MAX_TEXT), ..self.step(event, kind) };
-            if witness.text.contains("(term=") || finding.detector == TEST_FAILED && witness.text.contains('=') {
+            if lists_fields(self.stories.facts, finding, event) {
                 step.fields.clear();
             }
-            if event.kind() == Some(Kind::LockWait) && witness.text.contains("held by") {
+            let names_holders = [registry::DISTRIBUTED_DEADLOCK, registry::LONG_LOCK_HOLD].contains(&finding.detector);
+            if event.kind() == Some(Kind::LockWait) && names_holders {
                 step.fields.clear();
             }
             if number > previous + 1 {
@@ -325,7 +359,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         self.faults(witnesses).into_iter().for_each(|fault| self.offer([fault], StepKind::Context));
         requests.for_each(|events| self.offer(events, StepKind::Context));
         for mut events in replies {
-            // A reply that was lost has no arrow, and its timeout would only lengthen the story.
+            // The arrow of a lost reply shows the loss, so its timeout would only lengthen the story.
             events.retain(|id| matches!(self.trace.event(*id).field("outcome"), None | Some("ok")));
             self.offer(events, StepKind::Context);
         }

@@ -4,7 +4,7 @@ use peerscope_trace::testing::trace_from_jsonl;
 use serde_json::json;
 
 use super::*;
-use crate::report::{self, Options, Style};
+use crate::report::{self, Options, Style, duration};
 
 /// Returns the story of the first finding of `detector`, and the text report.
 fn story(events: &str, detector: &str, cause: Option<&Cause>) -> (Story, String) {
@@ -240,4 +240,63 @@ fn a_wait_lists_its_holders_with_the_longest_first() {
     let story = Story::of_short_run(&Facts::new(&trace, &[])).unwrap();
     let (long, short) = (duration::format(8_000_000), duration::format(1_000_000));
     assert_eq!(story.steps[1].fields, format!("held by task 2 of peer 0 for {long} and task 1 of peer 0 for {short}"));
+}
+
+#[test]
+fn the_arrow_of_a_request_on_a_channel_starts_at_its_send() {
+    let events = r#"
+        {"ts":1,"task":1,"kind":"lock.acquire","lock":"accounts","seq":1}
+        {"ts":2,"task":1,"kind":"chan.sent","chan":"ledger","seq":1}
+        {"ts":3,"task":1,"kind":"chan.recv","chan":"reply"}
+        {"ts":4,"task":2,"kind":"chan.received","chan":"ledger","seq":1}
+        {"ts":5,"task":2,"kind":"lock.wait","lock":"accounts"}
+        {"ts":2000000000,"task":3,"kind":"process.end","how":"exit 1"}
+    "#;
+    let (story, _) = story(events, "overdue-wait", None);
+    let event = |row: usize| story.steps[row].event.0;
+    let forward = story.arrows.iter().filter(|arrow| arrow.kind != ArrowKind::Blocked);
+    assert_eq!(Vec::from_iter(forward.map(|arrow| (event(arrow.from.0), event(arrow.to.0)))), [(1, 3)]);
+}
+
+#[test]
+fn a_peer_is_a_candidate_only_in_the_terms_for_which_it_stands() {
+    let events = r#"
+        {"ts":1,"peer":0,"term":0,"kind":"role","role":"candidate"}
+        {"ts":2,"peer":0,"term":1,"kind":"term"}
+        {"ts":3,"peer":0,"term":1,"kind":"vote","for":0}
+        {"ts":4,"peer":0,"term":2,"kind":"term"}
+        {"ts":5,"peer":0,"term":2,"kind":"vote","for":0}
+        {"ts":6,"peer":0,"term":3,"kind":"term"}
+        {"ts":7,"peer":0,"term":3,"kind":"role","role":"follower"}
+        {"ts":8,"peer":0,"term":3,"kind":"log","msg":"stepped down"}
+    "#;
+    let labels = Vec::from_iter(whole(events).bars.into_iter().map(|bar| bar.label));
+    assert_eq!(labels, ["t0", "candidate t1", "candidate t2", "t3", "follower t3"]);
+}
+
+#[test]
+fn lost_messages_have_arrows_and_peers_that_are_cut_off_have_lanes() {
+    let events = r#"
+        {"ts":0,"peer":2,"kind":"peer.start"}
+        {"ts":0,"peer":3,"kind":"peer.start"}
+        {"ts":0,"peer":4,"kind":"peer.start"}
+        {"ts":1,"kind":"fault","what":"disconnect","peers":[2,3]}
+        {"ts":2,"peer":0,"kind":"rpc.send","rpc":1,"to":2,"method":"Vote"}
+        {"ts":3,"peer":0,"kind":"rpc.send","rpc":2,"to":1,"method":"Vote"}
+        {"ts":4,"peer":1,"kind":"rpc.recv","rpc":2}
+        {"ts":5,"peer":1,"kind":"rpc.reply","rpc":2,"granted":true}
+        {"ts":6,"peer":0,"kind":"rpc.return","rpc":2,"outcome":"dropped"}
+        {"ts":7,"peer":0,"kind":"rpc.return","rpc":1,"outcome":"dropped"}
+    "#;
+    let story = excerpt(events, Subject::Range(EventId(4)..EventId(10)), 0).story.unwrap();
+    assert_eq!(Vec::from_iter(story.headings.iter().map(|(name, _)| name)), ["peer 0", "peer 1", "peer 2", "peer 3"]);
+    let lost = story.arrows.iter().filter(|arrow| arrow.kind == ArrowKind::Lost);
+    let lost = Vec::from_iter(lost.map(|arrow| (arrow.from.1, arrow.to.1, story.steps[arrow.from.0].sentence())));
+    assert_eq!(
+        lost,
+        [
+            (0, 2, "peer 0 sends Vote to peer 2: request lost; peer 2 was disconnected".into()),
+            (1, 0, "peer 1 replies (granted): reply lost; reason not recorded".into()),
+        ]
+    );
 }

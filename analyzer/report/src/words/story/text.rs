@@ -1,20 +1,17 @@
-//! The words of the steps and arrows of a story. Fields of Raft's messages have the names that the paper gives them.
+//! The words of the steps and arrows of a story.
 //!
 //! A step is the event's own phrase after a subject. Messages and faults have shorter sentences, because the diagram
 //! shows their fields beside them.
 
 use peerscope_detect::describe::Words;
-use peerscope_detect::describe::constants::named_fields;
 use peerscope_detect::facts::Facts;
-use peerscope_format::shape::Slot;
-use peerscope_format::value::ValueRef;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::Event;
 
 use super::lanes::{Owner, task_name};
-use super::roughly;
 use crate::plumbing::is_injection;
 use crate::report::FindingNote;
+use crate::words::message::{all_fields, answer, entries, roughly};
 use crate::words::names::{self, name, safe};
 use crate::words::{event_text, with_own_fields};
 
@@ -103,36 +100,9 @@ fn method(facts: &Facts<'_>, event: Event<'_>) -> String {
     event.field("method").map(name).or_else(of_call).unwrap_or("a message".into())
 }
 
-/// Returns the fields of a message, such as "term 2, prevLogIndex 9, 0 entries". Other events have none.
+/// Returns the fields of a message, as far as a row has room for them.
 pub(super) fn fields(event: Event<'_>) -> String {
-    if !event.kind().is_some_and(|kind| matches!(kind.topic(), "rpc" | "msg")) {
-        return String::new();
-    }
-    let is_snapshot = event.field::<&str>("method").is_some_and(|method| method.contains("Snap"));
-    let last = if is_snapshot { "lastIncluded" } else { "lastLog" };
-    let mut all = Vec::from_iter(named_fields(event));
-    all.sort_by_key(|(_, slot, ..)| if let Slot::Own(position) = slot { usize::from(*position) } else { usize::MAX });
-    let words = all.into_iter().filter_map(|(field, _, value, text)| match field {
-        _ if matches!(value, ValueRef::Null) => None,
-        "rpc" | "msg" | "method" | "to" | "from" | "outcome" | "via" | "protocol" => None,
-        // The recorder adds the timeout of a call in ns. It is not part of the message.
-        "limit" if event.field::<&str>("protocol").is_some() => None,
-        // These repeat the sender.
-        _ if ["leaderid", "candidateid"].iter().any(|it| field.eq_ignore_ascii_case(it)) => None,
-        "msg_term" => Some(format!("term {value}")),
-        "prev_index" => Some(format!("prevLogIndex {value}")),
-        "prev_term" => Some(format!("prevLogTerm {value}")),
-        "leader_commit" => Some(format!("leaderCommit {value}")),
-        "last_index" => Some(format!("{last}Index {value}")),
-        "last_term" => Some(format!("{last}Term {value}")),
-        "limit" if let Some(ns) = event.field(field).filter(|_| event.kind() == Some(Kind::RpcSend)) => {
-            Some(format!("time limit {}", roughly(ns)))
-        }
-        "count" => entries(event),
-        "granted" | "success" => answer(event).map(str::to_owned),
-        _ => Some(format!("{field} {}", safe(&text, 24))),
-    });
-    safe(&Vec::from_iter(words).join(", "), MAX_QUOTE / 2)
+    safe(&all_fields(event, 24).join(", "), MAX_QUOTE / 2)
 }
 
 /// Returns "held by a for 3 ms and b for 1 ms" for a wait during which a lock changes hands. One holder has an arrow.
@@ -154,19 +124,4 @@ pub(super) fn label(facts: &Facts<'_>, send: Event<'_>) -> String {
     label.extend(send.field::<u64>("msg_term").map(|term| format!(" t{term}")));
     label.extend(entries(send).map(|entries| format!(", {entries}")));
     label
-}
-
-fn entries(event: Event<'_>) -> Option<String> {
-    Some(match (event.field::<u64>("count")?, event.field::<u64>("prev_index")) {
-        (0, _) => "no entries".into(),
-        (1, None) => "1 entry".into(),
-        (count, None) => format!("{count} entries"),
-        (1, Some(before)) => format!("entry {}", before.saturating_add(1)),
-        (count, Some(before)) => format!("entries {}-{}", before.saturating_add(1), before.saturating_add(count)),
-    })
-}
-
-fn answer(event: Event<'_>) -> Option<&'static str> {
-    let vote = event.field("granted").map(|is_granted| if is_granted { "granted" } else { "refused" });
-    vote.or(event.field("success").map(|is_accepted| if is_accepted { "success" } else { "rejected" }))
 }

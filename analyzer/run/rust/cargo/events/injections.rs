@@ -1,5 +1,6 @@
 //! Turns the records that a plan causes into events: its injections, its choices, and what it observes.
 
+use peerscope_detect::recorded;
 use peerscope_trace::text::duration;
 
 use super::{Translator, some};
@@ -187,6 +188,7 @@ impl Translator<'_> {
             ("rule", some(rule)),
             ("call", call.map(Value::from)),
             ("src", self.symbols.library_src(origin).map(|src| Value::text(&src))),
+            (recorded::TOKIO_SEED, matches!(draw, Draw::TokioSeed).then(|| true.into())),
         ];
         self.observe("choice", &message, nth, fields);
     }

@@ -127,9 +127,7 @@ impl Translator<'_> {
             self.nodes.ended_at = Some(ts);
             match fields.pop() {
                 Some(("why", Value::Text(why))) => {
-                    let cause =
-                        if let Some(("cause", Value::Text(cause))) = fields.pop() { Some(cause.into()) } else { None };
-                    self.lab.abort = Some(Abort { ts, why: why.into(), src: src.map(String::from), cause })
+                    self.lab.abort = Some(Abort { ts, why: why.into(), src: src.map(String::from), facts: fields })
                 }
                 _ => self.kill(0),
             }

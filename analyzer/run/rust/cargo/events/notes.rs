@@ -35,7 +35,12 @@ impl Translator<'_> {
         let is_beside_test = !self.me().is_leader || self.lab.running(self.record.thread).1.is_some();
         if is_check && is_beside_test && self.lab.has_peers() && self.is_first_panic_of_peer(panic) {
             let ts = self.record.stamp + STEP_NS;
-            self.lab.abort.get_or_insert(Abort { ts, why: panic.message.clone(), src: panic.src.clone(), cause: None });
+            self.lab.abort.get_or_insert(Abort {
+                ts,
+                why: panic.message.clone(),
+                src: panic.src.clone(),
+                facts: Vec::new(),
+            });
         }
         self.lab.abort.is_some()
     }

@@ -6,7 +6,6 @@
 use std::fs;
 use std::io::{self, BufWriter, Write};
 
-use peerscope_detect::recorded::CAUSE;
 use peerscope_format::header::{MONOTONIC_START, StopReason, Stopped, TraceHeader};
 use peerscope_format::value::Value;
 use peerscope_format::vocabulary::Kind;
@@ -51,8 +50,8 @@ pub(super) fn write(process: &Process<'_>, id: ProcessId, log: &Log, end: End, o
     translator.blames = own_threads.iter().enumerate().map(blame).collect();
     translator.notes = &log.notes;
     translate(process, log, &mut translator)?;
-    if let Some((Abort { why, src, cause, .. }, verdict)) = translator.lab.abort.as_ref().zip(verdicts.first_mut()) {
-        *verdict = Verdict::Failed(Failure { why: why.clone(), src: src.clone(), cause: cause.clone() });
+    if let Some((Abort { why, src, facts, .. }, verdict)) = translator.lab.abort.as_ref().zip(verdicts.first_mut()) {
+        *verdict = Verdict::Failed(Failure { why: why.clone(), src: src.clone(), facts: facts.clone() });
     }
     let last_recorded = recorded.as_ref().and_then(|trace| trace.times().max());
     let now = match process.seed {
@@ -233,11 +232,11 @@ fn add_result(events: &mut Vec<Event>, ended: &Ended<'_>, test: &Test<'_>, verdi
     let ts = last.map(|last| events[last].ts).or(last_recorded.last().map(|it| it.ts() - 1)).unwrap_or(now);
     let mut fields = vec![("name", name.to_owned().into())];
     match verdict {
-        Verdict::Failed(Failure { why, src, cause })
+        Verdict::Failed(Failure { why, src, facts })
             if !recorded(Kind::TestEnd).any(|end| end.field("verdict") == Some("fail")) =>
         {
             fields.extend([("verdict", "fail".into()), ("why", why.into())]);
-            fields.extend(cause.map(|cause| (CAUSE, cause.into())));
+            fields.extend(facts);
             fields.extend(src.map(|src| ("src", src.into())));
             if log.was_slowed() {
                 let text = "was so busy that the simulation slowed it down; if it failed by a timeout, run it without --simulate";

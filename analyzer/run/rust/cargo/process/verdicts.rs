@@ -4,6 +4,7 @@ use peerscope_detect::recorded;
 use peerscope_trace::text::duration;
 
 use super::{Log, Process};
+use crate::rust::cargo::event::Field;
 use crate::rust::cargo::output::{Output, Panic};
 use crate::rust::cargo::protocol::{Hang, Kind};
 use crate::rust::cargo::symbols::Symbols;
@@ -13,13 +14,13 @@ use crate::supervisor::End;
 pub(super) struct Failure {
     pub(super) why: String,
     pub(super) src: Option<String>,
-    /// One of the kinds in [`recorded`].
-    pub(super) cause: Option<String>,
+    /// The fields that [`recorded`] decides by.
+    pub(super) facts: Vec<Field>,
 }
 
 impl Failure {
     fn new(why: impl Into<String>, src: Option<String>) -> Failure {
-        Failure { why: why.into(), src, cause: None }
+        Failure { why: why.into(), src, facts: Vec::new() }
     }
 }
 
@@ -115,6 +116,7 @@ fn describe(log: &Log, end: End, output: &Output, reason: Option<Failure>, symbo
         Hang::Endless => format!("it did not finish in {} of simulated time", duration::format(last.stamp)),
         Hang::Blocked | Hang::Deadlock => return None,
     };
-    let cause = (hang == Hang::Spinning).then(|| recorded::SPINS.into());
-    Some(Failure { why, src: symbols.src(last.origin).map(|src| src.to_string()), cause })
+    let cause = if hang == Hang::Spinning { recorded::SPINS } else { recorded::UNFINISHED };
+    let facts = vec![(recorded::CAUSE, cause.into())];
+    Some(Failure { why, src: symbols.src(last.origin).map(|src| src.to_string()), facts })
 }

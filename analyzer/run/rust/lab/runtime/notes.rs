@@ -37,6 +37,29 @@ pub(crate) fn phase(text: &str, step: Option<(&str, [u64; 4])>) {
     }
 }
 
+/// Records a step whose commands go `to` some leaders.
+pub(crate) fn commands(text: &str, (action, numbers): (&str, [u64; 4]), to: &str) {
+    note(Kind::Phase, &numbers.map(|number| number as i64), &[text, action, to]);
+}
+
+/// Records that a peer has become the leader.
+pub(crate) fn election(text: &str) {
+    note(Kind::Election, &[], &[text]);
+}
+
+/// Records the phase in which a scenario ends all faults.
+pub(crate) fn recovery(text: &str) {
+    note(Kind::Recovery, &[], &[text]);
+}
+
+/// Records the kind of the check that has failed, and the peer and the index that it was about.
+pub(crate) fn cause(cause: &str, subject: Option<(u64, u64)>) {
+    match subject {
+        Some((peer, index)) => note(Kind::Cause, &[peer as i64, index as i64], &[cause]),
+        None => note(Kind::Cause, &[], &[cause]),
+    }
+}
+
 /// Records once that something is not checked.
 pub fn gap(text: &'static str) {
     static RECORDED: Mutex<Vec<&str>> = Mutex::new(Vec::new());

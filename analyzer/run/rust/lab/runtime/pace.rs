@@ -58,7 +58,7 @@ pub(crate) fn count(site: &str) {
     if *count == STORM_REQUESTS {
         let why =
             format!("stopped for too many RPCs: this line sent {count} requests in {ms} ms, and no entry was applied");
-        note(Kind::Abort, &[], &[site, &why]);
+        note(Kind::Storm, &[], &[site, &why]);
         std::process::exit(101);
     }
 }

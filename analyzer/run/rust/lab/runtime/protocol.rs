@@ -144,10 +144,16 @@ numbered! {
         Operation,
         /// It ends, with its result if it has one.
         Result,
-        /// For a step of a scenario: who, amount, wait and rule; the description, and the action of a step.
+        /// For a step of a scenario: who, amount, wait and rule; the description, the action of a step, and where its commands go.
         Phase,
-        /// The site and the reason for which the test is stopped.
-        Abort,
+        /// The description of a new leader.
+        Election,
+        /// The description of the phase in which a scenario ends all faults.
+        Recovery,
+        /// The peer and the index that a failed check of a scenario was about, if any; the kind of that check.
+        Cause,
+        /// The test is stopped for too many requests: their site, and the message.
+        Storm,
         /// What is not recorded.
         Gap,
     }

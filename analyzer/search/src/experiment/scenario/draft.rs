@@ -57,7 +57,7 @@ fn possible_savings(attempts: &Attempts<'_>, best: &Trial, recovery: Recovery) -
     if !best.failure_counts() {
         return all;
     }
-    let precedes_recovery = best.scenario().is_some_and(|outline| !outline.reaches_recovery());
+    let precedes_recovery = best.scenario().is_some_and(|outline| !outline.reaches_recovery);
     let skips_recovery = precedes_recovery && recovery == Recovery::IfNeeded;
     // A lean run cannot be stopped when it hangs.
     if attempts.target.has_lean_runs() && best.has_exited() {

@@ -90,9 +90,9 @@ fn result_of(test: &Test, outcome: &Outcome, options: &Options) -> (Verdict, Vec
         notes.push("deadlock".into());
     }
 
-    // A failed assertion is named by the finding that has caused it, if there is one.
+    // A failed assertion is named by the finding that the report puts before it, if there is one.
     let cause = failure.caused_by.first().and_then(|id| report.findings.iter().find(|finding| finding.id == *id));
-    let detector = match cause {
+    let detector = match cause.or_else(|| report.finding_before_failure()) {
         Some(cause) if failure.detector == TEST_FAILED => cause.detector,
         _ => failure.detector,
     };

@@ -12,7 +12,7 @@ use super::{Found, Test};
 pub(crate) struct Listing<'s> {
     /// The worst comes first.
     pub(crate) entries: Vec<Bug<'s>>,
-    /// The stalls and the unexplained failures of a lab or of nodes. The report only counts them.
+    /// The stalls and the unexplained failures of a lab or of nodes. The report has only a line for each of their tests.
     pub(crate) folded: Vec<Bug<'s>>,
 }
 

@@ -1,18 +1,49 @@
 //! Describes one failure of a search in a line.
 
+use std::fmt;
+
 use peerscope_detect::course::{self, Symptom};
-use peerscope_detect::finding::TASK_PANICKED;
+use peerscope_detect::finding::{OVERDUE_WAIT, TASK_PANICKED, TEST_FAILED};
+use peerscope_report::report::UNLINKED;
 use peerscope_report::report::escape::{Escaped, clip};
 
 use super::proof::{Proof, is_vague_in_lab};
 use super::{Found, Kept, Test};
+use crate::causes;
 use crate::judge::test::TestResult;
 use crate::results::limits::{MAX_MESSAGE, MAX_NAME};
 
-/// Returns the first line of a failure of `test`: how often it fails, and the best known cause. It is not escaped.
+/// The first line of a failure. It is not escaped.
+pub(crate) struct Headline {
+    /// How often the test fails.
+    frequency: String,
+    /// The best known cause.
+    pub(crate) cause: Option<String>,
+}
+
+impl Headline {
+    fn new(frequency: String, cause: String) -> Headline {
+        Headline { frequency, cause: Some(cause) }
+    }
+}
+
+impl fmt::Display for Headline {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.cause {
+            Some(cause) => write!(out, "{}: {cause}", self.frequency),
+            None => out.write_str(&self.frequency),
+        }
+    }
+}
+
+/// Returns the first line of a failure of `test`. It is not escaped.
 pub(crate) fn headline(test: &Test, run: &Kept) -> String {
+    parts(test, run).to_string()
+}
+
+fn parts(test: &Test, run: &Kept) -> Headline {
     if test.result == TestResult::Undecided {
-        return format!("undecided: {}", test.shortfall.as_deref().unwrap_or_default());
+        return Headline::new("undecided".into(), test.shortfall.as_deref().unwrap_or_default().into());
     }
     let verdict = &run.verdict;
     let frequency = frequency(test, run);
@@ -21,35 +52,40 @@ pub(crate) fn headline(test: &Test, run: &Kept) -> String {
 
     // What an experiment or a detector has proved comes first.
     if let Some(write) = verdict.lost_write() {
-        return format!("{frequency}: {}", clip(&write.text, MAX_MESSAGE));
+        return Headline::new(frequency, clip(&write.text, MAX_MESSAGE).into());
     }
     if run.may_be_misread {
-        return format!("{frequency}, unless Peerscope has misread the state (see `not checked`): {cause}");
+        let frequency = format!("{frequency}, unless Peerscope has misread the state (see `not checked`)");
+        return Headline::new(frequency, cause);
     }
     let is_scenario_of_nodes = test.is_scenario && !test.is_lab;
     if is_scenario_of_nodes && verdict.is_proved() {
-        return format!("{frequency}: {cause}: {}", title(run));
+        return Headline::new(frequency, format!("{cause}: {}", title(run)));
     }
     if is_named_by_finding(test, run) {
         return match request {
-            Some(request) => format!("{frequency}: {cause}; {request}"),
-            None => format!("{frequency}: {cause}"),
+            Some(request) => Headline::new(frequency, format!("{cause}; {request}")),
+            None => Headline::new(frequency, cause),
         };
     }
 
     // Then comes the choice that decides the failure, unless the request that failed says more.
     if is_named_by_request(test, run) {
-        return format!("{frequency}: {}", request.unwrap_or_default());
+        return Headline::new(frequency, request.unwrap_or_default().into());
     }
     if let Some(deciding) = &verdict.deciding {
-        return clip(&deciding.headline(), MAX_MESSAGE).into();
+        let frequency = deciding.frequency();
+        let room = MAX_MESSAGE - frequency.len() - ": ".len();
+        return Headline::new(frequency, clip(&deciding.text, room).into());
     }
 
     // Otherwise only the symptom is known.
     match symptom(test, run) {
-        Some(symptom) => format!("{frequency}: {symptom}"),
-        None if test.result == TestResult::Flaky => format!("{frequency}, cause unknown"),
-        None => frequency,
+        Some(symptom) => Headline::new(frequency, symptom),
+        None if test.result == TestResult::Flaky => {
+            Headline { frequency: format!("{frequency}, cause unknown"), cause: None }
+        }
+        None => Headline { frequency, cause: None },
     }
 }
 
@@ -145,7 +181,7 @@ pub(crate) fn is_named_by_request(test: &Test, run: &Kept) -> bool {
 
 /// Whether the message of a failure is ours, and so states its cause.
 fn is_own_check(test: &Test, run: &Kept) -> bool {
-    test.is_scenario || course::classify(&title(run)) == Symptom::RemovedGroup
+    test.is_scenario || run.verdict.test_failure.as_ref().is_some_and(|it| it.symptom == Symptom::RemovedGroup)
 }
 
 /// Says how many of the independent runs of `test` have failed, and how the failure `found` relates to those.
@@ -209,19 +245,64 @@ pub(crate) fn message(run: &Kept, most_characters: usize) -> String {
     first_line(own.or(run.verdict.message()).unwrap_or_default(), most_characters)
 }
 
+/// Returns the message of the test that has failed in the run of `found`, even if a finding is the root cause of that run.
+pub(crate) fn message_of_test(found: &Found) -> String {
+    let failure = found.finding().and_then(|(report, own)| {
+        let mut findings = std::iter::once(&report.findings[own]).chain(&report.findings);
+        findings.find(|finding| finding.detector == TEST_FAILED)
+    });
+    failure.map_or_else(|| message(&found.run, MAX_NAME), |failure| first_line(failure.message(), MAX_NAME))
+}
+
 fn first_line(message: &str, most_characters: usize) -> String {
     let first_line = message.lines().next().unwrap_or_default();
     Escaped(clip(first_line, most_characters)).to_string()
 }
 
+/// Returns the first line of the entry of a failure. If nothing explains why its test has failed, the line names a finding of
+/// the same run, and then the failure.
+pub(crate) fn of_entry(test: &Test, found: &Found) -> Headline {
+    let mut headline = with_cause(test, &found.run);
+    let verdict = &found.run.verdict;
+    // The steps of a scenario explain its failure, and other bugs of the run have entries of their own.
+    if test.is_scenario || !verdict.beside.is_empty() {
+        return headline;
+    }
+    let Some((report, index)) = found.finding() else { return headline };
+    let own = &report.findings[index];
+    let overdue = causes::direct_causes(own, report).find(|cause| cause.detector == OVERDUE_WAIT);
+    if let Some(overdue) = overdue.filter(|_| verdict.deciding.is_none() && causes::is_assertion(own.detector)) {
+        let (wait, _) = causes::named(overdue);
+        return Headline::new(frequency(test, &found.run), format!("{wait}; it may have led to {}", own.detector));
+    }
+    let Some(leading) = report.finding_before_failure() else { return headline };
+
+    if own.detector == TEST_FAILED && verdict.deciding.is_none() {
+        let failure = headline.cause.as_deref().unwrap_or(TEST_FAILED);
+        headline = Headline::new(frequency(test, &found.run), format!("{}; {UNLINKED}: {failure}", leading.detector));
+    } else if own.id == leading.id && is_named_by_finding(test, &found.run) {
+        // The headline has the request that has failed, if that is known.
+        let failure = found.run.request.as_deref().map_or(TEST_FAILED.into(), |it| clip(it, MAX_MESSAGE));
+        headline.cause = Some(format!("{}; {UNLINKED}: {failure}", finding(test, &found.run)));
+    }
+    headline
+}
+
 /// Returns the [`headline`] of a failure. If that names no cause, its finding follows it.
-pub(crate) fn with_cause(test: &Test, run: &Kept) -> String {
-    let headline = headline(test, run);
+fn with_cause(test: &Test, run: &Kept) -> Headline {
+    let mut headline = parts(test, run);
     let names_cause = run.verdict.lost_write().is_some()
         || is_named_by_finding(test, run)
         || run.verdict.deciding.is_some()
         || symptom(test, run).is_some();
-    if names_cause { headline } else { format!("{headline}: {}", finding(test, run)) }
+    if !names_cause {
+        let finding = finding(test, run);
+        headline.cause = Some(match headline.cause {
+            Some(cause) => format!("{cause}: {finding}"),
+            None => finding,
+        });
+    }
+    headline
 }
 
 /// Returns `count` with its `noun`, such as "1 run" or "2 runs".

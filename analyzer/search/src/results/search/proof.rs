@@ -54,6 +54,7 @@ pub(super) fn is_vague_in_lab(choice: &Cause) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use peerscope_detect::course::Symptom;
     use peerscope_detect::finding::TestFailure;
 
     use super::Proof::{Proved, Stall, Unexplained};
@@ -83,7 +84,13 @@ mod tests {
     #[test]
     fn a_rule_that_the_driver_checks_is_proved() {
         let proof = |check| {
-            let test_failure = Some(TestFailure { message: "any words".into(), check: Some(check), spins: false });
+            let test_failure = Some(TestFailure {
+                message: "any words".into(),
+                check: Some(check),
+                symptom: Symptom::Other,
+                spins: false,
+                counts: None,
+            });
             Proof::of(&Verdict { test_failure, ..verdict("test-failed", "raft.go:3") }, true)
         };
         assert_eq!(proof(Check::ErasedSnapshot), Proved);

@@ -167,8 +167,7 @@ fn a_broken_rule_is_the_only_entry_of_a_lab_with_unexplained_failures() {
     let (status, text) = search_as(&target, Duration::from_secs(30), true);
     assert!(status == 1 && text.lines().next().unwrap().contains("two-leaders"), "{text}");
     assert!(text.contains("This is bug 1. It breaks a rule in TestC") && !text.contains("bug 2"), "{text}");
-    assert!(text.contains("\nand 3 other failures, in TestA, TestB, TestD; fix this first\n"), "{text}");
-    assert!(text.contains("fix this first\n  for example: test `Test"), "{text}");
+    assert!(text.contains("\nand 3 other failures, with no proven link to the bug above:\n"), "{text}");
     assert!(text.contains("Without added faults, 2 of 4 tests failed: Test"), "{text}");
 }
 
@@ -176,8 +175,43 @@ fn a_broken_rule_is_the_only_entry_of_a_lab_with_unexplained_failures() {
 fn without_a_proof_a_lab_has_one_entry_for_a_failure_of_a_course_test() {
     let (status, text) = search_as(&Fake::new(&failing_in_three_ways()), Duration::from_secs(30), true);
     assert!(status == 1 && text.contains("This is bug 1. It appears in failed runs of TestB"), "{text}");
-    assert!(text.contains("\nand 2 other failures, in TestA, TestD; fix this first\n"), "{text}");
+    assert!(text.contains("\nand 2 other failures, with no proven link to the bug above:\n  TestA: "), "{text}");
     assert!(text.lines().next().unwrap().ends_with(": test-failed") && !text.contains("bug 2"), "{text}");
+}
+
+#[test]
+fn each_folded_test_keeps_its_own_message() {
+    let tests = [
+        FakeTest::new("TestA", |_| Some(10)),
+        FakeTest { message: Some("half of 5 is 2".into()), ..FakeTest::new("TestB", |_| Some(20)) },
+        FakeTest { message: Some("the log is empty".into()), ..FakeTest::new("TestC", |_| Some(30)) },
+    ];
+    let (_, text) = search_as(&Fake::new(&tests), Duration::from_secs(2), true);
+    assert!(text.contains("above:\n  TestB: half of 5 is 2\n  TestC: the log is empty\n"), "{text}");
+}
+
+#[test]
+fn an_entry_leads_with_an_overdue_wait_and_names_the_failure() {
+    let more_events = |_| {
+        let send = serde_json::json!({"kind": "chan.send", "task": 3, "chan": 1, "src": "b.go:5"});
+        vec![send, serde_json::json!({"kind": "log", "task": 1, "msg": "later", "idle_ns": 2_000_000_000})]
+    };
+    let test = FakeTest { more_events, ..FakeTest::new("TestA", |_| Some(10)) };
+    let (_, text) = search(&Fake::new(&[test]), Duration::from_secs(2));
+    let headline = text.lines().next().unwrap();
+    assert!(headline.ends_with(": overdue-wait at b.go:5; it may have led to test-failed"), "{text}");
+}
+
+#[test]
+fn an_entry_leads_with_a_broken_rule_that_has_no_link_to_its_failure() {
+    let more_events = |_| {
+        let vote = |candidate| serde_json::json!({"kind": "vote", "peer": 2, "term": 1, "for": candidate});
+        Vec::from([0, 1].map(vote))
+    };
+    let test = FakeTest { more_events, ..FakeTest::new("TestA", |_| Some(10)) };
+    let (_, text) = search(&Fake::new(&[test]), Duration::from_secs(2));
+    let headline = text.lines().next().unwrap();
+    assert!(headline.ends_with(": double-vote; with no proven link to it: test-failed"), "{text}");
 }
 
 #[test]

@@ -17,7 +17,7 @@ use crate::results::limits::{MAX_MESSAGE, MAX_NAME, MAX_REASON};
 use crate::results::run::next::Next;
 use crate::results::search::bug::Bug;
 use crate::results::search::headline::{
-    counts, is_named_by_finding, is_named_by_request, message, plural, title, with_cause,
+    counts, is_named_by_finding, is_named_by_request, message, of_entry, plural, title,
 };
 use crate::results::search::{Found, Kept, Test};
 
@@ -56,7 +56,7 @@ impl<'e> Entry<'e> {
 
     /// Writes the entry: what has failed, the steps that led there, and what to do next.
     pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        let headline = with_cause(self.test, self.run);
+        let headline = of_entry(self.test, self.found).to_string();
         // The digest has the steps that led to the finding.
         let mut digest = self.digest(&headline);
 

@@ -38,11 +38,14 @@ fn write_of(test: &Test, outcome: &Outcome, style: Style, out: &mut dyn Write) -
     let Some(last) = id.and_then(|id| prints::last_lines(&trace, id, MAX_LINES, style)) else { return Ok(false) };
 
     let name = Escaped(clip(&test.name, MAX_NAME));
-    if last.shown == last.total {
+    if last.shown == last.total && !last.has_later {
         write!(out, "\nThe lines of {name}:\n{}", last.text)?;
         return Ok(true);
     }
-    write!(out, "\nThe last {} of {} lines of {name}:\n{}", last.shown, last.total, last.text)?;
+    let which =
+        if last.shown == last.total { String::new() } else { format!("last {} of {} ", last.shown, last.total) };
+    let until = if last.has_later { " before its failure" } else { "" };
+    write!(out, "\nThe {which}lines of {name}{until}:\n{}", last.text)?;
     // A run with one report has all its traces in one folder, and there can be hundreds of them.
     let folder = report.traces.first().and_then(|it| std::path::Path::new(&it.path).parent());
     let paths = match folder {

@@ -180,7 +180,6 @@ fn write_next_steps(results: &RunResults, joined: &Report, out: &mut dyn Write) 
     let path = &joined.traces[witness.trace].path;
     let has_only_that_trace = |report: &Report| report.traces.len() == 1 && report.traces[0].path == *path;
     if results.outcome.reports.iter().any(has_only_that_trace) {
-        writeln!(out, "      peerscope log {} --around {}", quoted(path), witness.event)?;
         writeln!(out, "      peerscope view {} --at event:{}", quoted(path), witness.event)?;
     }
     Ok(())

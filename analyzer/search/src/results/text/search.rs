@@ -6,6 +6,7 @@ mod inversions;
 mod total;
 mod uncounted;
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use peerscope_report::report::Style;
@@ -14,7 +15,7 @@ use peerscope_report::report::escape::{Escaped, clip, quoted};
 pub(crate) use self::total::total;
 
 use super::entry::{Detail, Entry};
-use super::names::{Names, quote_one};
+use super::names::Names;
 use crate::bugs::Group;
 use crate::results::limits::{MAX_DESCRIBED_BUGS, MAX_MESSAGE, MAX_NAME};
 use crate::results::search::bug::Bug;
@@ -91,14 +92,28 @@ pub(crate) fn write_details(summary: &Summary, bug: &Bug<'_>, number: u32, out: 
     Entry::new(bug, Names::new(summary), Detail::Whole { number }, Style::Plain).write(out)
 }
 
-/// Counts the failures that have no entry, in one line.
+/// Lists the failures that have no entry. Each may be another defect, so each test keeps a line with its own message.
 fn write_folded(listing: &Listing<'_>, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
-    if listing.folded.is_empty() {
+    let mut by_test = BTreeMap::<_, Vec<_>>::new();
+    for (test, found) in listing.folded.iter().flat_map(|bug| &bug.failures) {
+        by_test.entry(&test.id).or_default().push(*found);
+    }
+    if by_test.is_empty() {
         return Ok(());
     }
-    let entries = if listing.entries.len() == 1 { "this" } else { "the bugs above" };
-    writeln!(out, "and {}; fix {entries} first", names.count_others(&listing.folded))?;
-    writeln!(out, "  {}\n", quote_one(&listing.folded))
+    let count = plural(by_test.values().map(Vec::len).sum::<usize>() as u64, "other failure");
+    let entries = if listing.entries.len() == 1 { "the bug" } else { "the bugs" };
+    writeln!(out, "and {count}, with no proven link to {entries} above:")?;
+    for (test, mut failures) in by_test {
+        // Users look for the failure that they know from their own runs of a test.
+        failures.sort_by_key(|found| found.results.assertions_passed());
+        write!(out, "  {}: {}", names.of(test), headline::message_of_test(failures[0]))?;
+        if failures.len() > 1 {
+            write!(out, " (and {} more)", failures.len() - 1)?;
+        }
+        writeln!(out)?;
+    }
+    writeln!(out)
 }
 
 /// Lists the `bugs` that a short report does not describe, one in a line. In a lab, each group has a heading.
@@ -125,15 +140,16 @@ fn write_other_bugs(bugs: &[Bug<'_>], names: Names<'_>, out: &mut dyn Write) -> 
 /// Describes a bug for a list: its headline, and then its tests in brackets.
 fn line_of_bug(bug: &Bug<'_>, names: Names<'_>) -> String {
     let (test, found) = bug.first();
-    let headline = headline::with_cause(test, &found.run);
+    let parts = headline::of_entry(test, found);
+    let headline = parts.to_string();
 
     // In a lab, the heading and the count of runs say more than the frequency with which the headline begins.
     if let Some(impact) = &bug.impact
         && impact.group != Group::NeedsFaults
     {
-        let cause = match headline.split_once(": ") {
+        let cause = match &parts.cause {
             // The warning that the state may be misread must stay.
-            Some((_frequency, cause)) if !found.run.may_be_misread => cause,
+            Some(cause) if !found.run.may_be_misread => cause,
             _ => &headline,
         };
         return format!("{} [{}]", Escaped(cause), Escaped(clip(&impact.evidence, MAX_NAME)));

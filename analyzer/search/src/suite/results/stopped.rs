@@ -121,6 +121,10 @@ fn suspect_hang(test: &mut Searched, done: &Done) {
     if has_delay || !test.situation.profile.has_short_tests {
         return;
     }
+    // Such a run of a stress test was on its way to a pass. Its second opinions need the time that a repetition would take.
+    if test.history.has_outlasted_failures {
+        return;
+    }
     // The long limit follows from the test's usual time, which needs a finished run.
     if test.overlong.is_none() && test.runs() > 0 {
         test.overlong = done.run.seed.map(|seed| Recipe { seed, injections: done.origin.clone() });

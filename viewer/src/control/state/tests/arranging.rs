@@ -28,35 +28,7 @@ fn headings(state: &State, loaded: &Loaded) -> Vec<String> {
 }
 
 #[test]
-fn one_key_hides_lane_after_lane_and_another_shows_them_all_again() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened(&loaded);
-    let all = rows(&state, &loaded);
-    run(&mut state, &loaded, &[Command::HideSelected]);
-    assert_eq!(rows(&state, &loaded), all, "the first press only selects");
-    let first = state.lane.expect("something is selected");
-    run(&mut state, &loaded, &[Command::HideSelected]);
-    assert_eq!(state.layout.row_of_lane(first), None);
-    let second = state.lane.expect("the next lane is selected");
-    run(&mut state, &loaded, &[Command::HideSelected]);
-    assert_eq!(state.layout.row_of_lane(second), None);
-    assert_eq!(state.layout.hidden(), 2);
-    run(&mut state, &loaded, &[Command::Back]);
-    assert_eq!((state.layout.hidden(), state.lane), (1, Some(second)), "each hide is a history step");
-    run(&mut state, &loaded, &[Command::Forward, Command::ShowAllLanes]);
-    assert_eq!((rows(&state, &loaded), state.layout.hidden()), (all.clone(), 0));
-    run(&mut state, &loaded, &[Command::Back]);
-    assert_eq!(state.layout.hidden(), 2, "showing all lanes is a history step too");
-    // Hide lanes until none is left.
-    for _ in 0..all.len() {
-        run(&mut state, &loaded, &[Command::HideSelected]);
-    }
-    run(&mut state, &loaded, &[Command::HideOthers(RowOf::Lane(first)), Command::Hide(RowOf::Lane(first))]);
-    assert_eq!((rows(&state, &loaded), state.event), (Vec::new(), None));
-}
-
-#[test]
-fn hiding_works_on_groups_on_all_others_and_on_collapsed_groups() {
+fn hiding_works_on_groups_and_on_all_others() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let all = rows(&state, &loaded);
@@ -65,12 +37,6 @@ fn hiding_works_on_groups_on_all_others_and_on_collapsed_groups() {
     assert_eq!(rows(&state, &loaded), only(&all, |name| !name.starts_with("peer 1")));
     run(&mut state, &loaded, &[Command::Back, Command::HideOthers(one)]);
     assert_eq!(rows(&state, &loaded), only(&all, |name| name.starts_with("peer 1")));
-    let mut low = opened_low(&loaded);
-    let before = headings(&low, &loaded);
-    run(&mut low, &loaded, &[Command::Click { event: Some(EventId(0)), lane: None }, Command::HideSelected]);
-    assert_eq!(headings(&low, &loaded), only(&before, |name| name != "peer 2"));
-    run(&mut low, &loaded, &[Command::HideRest]);
-    assert_eq!(headings(&low, &loaded).len(), 1);
 }
 
 #[test]
@@ -101,8 +67,12 @@ fn navigating_to_a_hidden_lane_shows_it() {
         let mut state = opened(&loaded);
         let hidden = [Command::FilterLanes("no lane".into()), Command::Hide(RowOf::Lane(lane))];
         run(&mut state, &loaded, &hidden);
-        run(&mut state, &loaded, &[Command::Select(event)]);
-        assert_eq!(state.layout.row_of_lane(lane).map(|row| row.of), Some(RowOf::Lane(lane)), "{event:?}");
+        run(&mut state, &loaded, &[visit(&loaded, event.0)]);
+        assert_eq!(
+            state.layout.row_of_lane(lane).and_then(|row| state.layout.lane_on(row.of)),
+            Some(lane),
+            "{event:?}"
+        );
         assert_eq!(state.layout.hidden(), loaded.scene.lanes.len() - 1, "the others stay hidden");
     }
     let mut state = opened(&loaded);
@@ -112,12 +82,12 @@ fn navigating_to_a_hidden_lane_shows_it() {
     for lane in super::super::selection::lanes_of_witnesses(&loaded, finding) {
         assert!(state.layout.row_of_lane(lane).is_some(), "a finding brings back its witnesses");
     }
-    run(&mut state, &loaded, &[Command::ToggleAlone, Command::ShowAllLanes]);
-    assert_eq!((rows(&state, &loaded), state.alone), (all, false), "all lanes are shown, however they were hidden");
+    run(&mut state, &loaded, &[Command::ShowAllLanes]);
+    assert_eq!(rows(&state, &loaded), all, "all lanes are shown, however they were hidden");
 }
 
 #[test]
-fn groups_move_past_visible_groups_and_keep_the_selection() {
+fn groups_move_past_visible_groups() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
     let before = headings(&state, &loaded);
@@ -132,13 +102,6 @@ fn groups_move_past_visible_groups_and_keep_the_selection() {
     assert_eq!(headings(&state, &loaded).last(), Some(&first));
     run(&mut state, &loaded, &[Command::Back]);
     assert_ne!(headings(&state, &loaded).last(), Some(&first));
-    // The keys move the selected event's peer, and navigation follows the displayed order.
-    run(&mut state, &loaded, &[Command::Select(EventId(8)), Command::MoveUp, Command::MoveUp, Command::MoveUp]);
-    assert_eq!((headings(&state, &loaded)[0].as_str(), state.event), ("peer 1", Some(EventId(8))));
-    run(&mut state, &loaded, &[Command::LaneAbove, Command::LaneAbove, Command::LaneAbove]);
-    assert_eq!(state.lane, Some(loaded.scene.groups[group(&loaded, "peer 1")].lanes.start));
-    run(&mut state, &loaded, &[Command::MoveDown]);
-    assert_eq!(headings(&state, &loaded)[1], "peer 1");
 }
 
 #[test]
@@ -206,64 +169,12 @@ fn marked_range_is_zoomed_to_if_chosen_last_and_is_cleared_first() {
 }
 
 #[test]
-fn finding_only_mode_shows_all_its_lanes_and_survives_a_live_reload() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened(&loaded);
-    let whole = state.view;
-    let findings = &loaded.report.as_ref().expect("the run has a report").findings;
-    let place = findings.iter().position(|finding| finding.detector == "two-leaders-in-term").expect("it is found");
-    run(&mut state, &loaded, &[Command::SelectFinding(place), Command::NextWitness]);
-    let mut lanes = super::super::selection::lanes_of_witnesses(&loaded, place).into_iter();
-    let other = lanes.find(|lane| Some(*lane) != state.lane).expect("two peers lead");
-    run(&mut state, &loaded, &[Command::Hide(RowOf::Lane(other)), Command::ToggleAlone]);
-    assert!(state.layout.row_of_lane(other).is_some(), "the hidden witness lane is shown");
-    let alone = rows(&state, &loaded);
-    state.live = true;
-    state.reopened(&loaded, &loaded);
-    state.judged(&loaded, Some(&findings[place].id));
-    assert_eq!((rows(&state, &loaded), state.finding), (alone, Some(place)));
-    // The history survives the reload.
-    (0..4).for_each(|_| run(&mut state, &loaded, &[Command::Back]));
-    assert_eq!((state.view, state.alone, state.layout.hidden()), (whole, false, 0));
-}
-
-#[test]
 fn visited_lane_stays_visible_after_a_reload() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
-    run(&mut state, &loaded, &[Command::FilterLanes("raft".into()), Command::Select(EventId(8))]);
+    run(&mut state, &loaded, &[Command::FilterLanes("raft".into()), visit(&loaded, 8)]);
     let seen = rows(&state, &loaded);
-    assert!(seen.iter().any(|name| name.starts_with("peer 1/")), "{seen:?}");
+    assert!(seen.iter().any(|name| name.starts_with("peer 1")), "{seen:?}");
     state.reopened(&loaded, &loaded);
     assert_eq!(rows(&state, &loaded), seen);
-}
-
-#[test]
-fn keys_work_when_the_selected_lane_is_hidden() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened(&loaded);
-    run(&mut state, &loaded, &[Command::Select(EventId(8)), Command::FilterLanes("raft".into())]);
-    assert!(state.lane.is_some_and(|lane| state.layout.row_of_lane(lane).is_none()));
-    run(&mut state, &loaded, &[Command::LaneBelow]);
-    assert!(state.lane.is_some_and(|lane| state.layout.row_of_lane(lane).is_some()));
-    assert_eq!(rows(&state, &loaded), ["peer 0", "peer 0/raft"]);
-}
-
-#[test]
-fn finding_only_mode_keeps_its_scroll_position_after_a_live_reload() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened(&loaded);
-    let findings = &loaded.report.as_ref().expect("the run has a report").findings;
-    let place = findings.iter().position(|finding| finding.detector == "two-leaders-in-term").expect("it is found");
-    run(&mut state, &loaded, &[Command::SelectFinding(place), Command::ToggleAlone]);
-    // Make the window shorter than the lanes.
-    state.measured((1000.0, 40.0), &loaded);
-    let heading = state.layout.place_of(RowOf::Group(group(&loaded, "peer 1"))).expect("it leads");
-    let down = heading.top - state.scroll;
-    run(&mut state, &loaded, &[Command::ScrollBy(down)]);
-    let there = (state.scroll, rows(&state, &loaded));
-    state.live = true;
-    state.reopened(&loaded, &loaded);
-    state.judged(&loaded, Some(&findings[place].id));
-    assert_eq!((state.scroll, rows(&state, &loaded)), there);
 }

@@ -89,12 +89,8 @@ fn bookmarks_are_visited_in_time_order_from_the_current_position() {
         run(&mut state, &loaded, &[Command::NextBookmark]);
         assert_eq!(place(&state), *expected);
     }
-    for expected in order.iter().rev() {
-        run(&mut state, &loaded, &[Command::PreviousBookmark]);
-        assert_eq!(place(&state), *expected);
-    }
-    run(&mut state, &loaded, &[Command::Select(EventId(10)), Command::PreviousBookmark]);
-    assert_eq!(place(&state), (None, Some(41_000)), "from an event between them");
+    run(&mut state, &loaded, &[Command::Select(EventId(10)), Command::NextBookmark]);
+    assert_eq!(place(&state), (Some(20), None), "from an event between them");
     run(&mut state, &loaded, &[Command::Show(Span::new(0, 5_000))]);
     let before = state.view;
     run(&mut state, &loaded, &[Command::GoToBookmark(3)]);

@@ -65,14 +65,14 @@ fn seven_bands_and_every_witness_fit_as_the_strip_shrinks() {
     let mut state = first_view(&loaded, 4_000.0);
     for told in loaded.told() {
         run(&mut state, &loaded, &[Command::SelectFinding(told.finding)]);
-        for height in (160_u16..=640).rev().step_by(10) {
+        for height in (300_u16..=640).rev().step_by(10) {
             state.measured((770.0, height.into()), &loaded);
             assert!(state.layout.height() <= height.into(), "{height}");
             assert_eq!(bands(&state, &loaded), 7);
             assert!(witnesses(&loaded, told.finding).iter().all(|event| state.view.contains(at(&loaded, *event))));
             for lane in lanes_of_witnesses(&loaded, told.finding) {
                 let row = state.layout.row_of_lane(lane).expect("a row represents the witness");
-                assert!(height < 200 || state.layout.lane_on(row.of) == Some(lane), "{height}");
+                assert!(height < 340 || state.layout.lane_on(row.of) == Some(lane), "{height}");
             }
         }
     }
@@ -93,17 +93,17 @@ fn short_tasks_fold_by_spawn_site_and_unfold_on_request() {
     let loaded = loaded(&lab("t", 0, 5, false, "pass"));
     let mut state = opened_in(&loaded, 600.0);
     run(&mut state, &loaded, &[Command::ToggleGroup(1)]);
-    let folded = ["role", "task 0", "func raft.go:11 ×15", "func raft.go:10 ×15"];
+    let folded = ["task 0", "func raft.go:11 ×15", "func raft.go:10 ×15"];
     assert_eq!(lanes(&state, &loaded), folded);
     let site = loaded.scene.sites[0];
     assert_eq!(state.layout.row_of_lane(site + 2).map(|row| row.of), Some(RowOf::Lane(site)));
     run(&mut state, &loaded, &[Command::ToggleSite(site)]);
     state.reopened(&loaded, &loaded);
-    assert_eq!(lanes(&state, &loaded)[3..6], ["func raft.go:11 ×5"; 3]);
+    assert_eq!(lanes(&state, &loaded)[2..5], ["func raft.go:11 ×5"; 3]);
     run(&mut state, &loaded, &[Command::ToggleSite(site)]);
     assert_eq!(lanes(&state, &loaded), folded);
     run(&mut state, &loaded, &[Command::Hide(RowOf::Lane(site))]);
-    assert_eq!(lanes(&state, &loaded), ["role", "task 0", "func raft.go:10 ×15"]);
+    assert_eq!(lanes(&state, &loaded), ["task 0", "func raft.go:10 ×15"]);
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn lanes_with_nothing_in_view_have_no_rows() {
     assert_eq!(lanes(&state, &loaded), ["holder", "mu"]);
     run(&mut state, &loaded, &[Command::PanBy(55_000)]);
     assert_eq!(lanes(&state, &loaded), ["sender"]);
-    run(&mut state, &loaded, &[Command::Select(EventId(5))]);
+    run(&mut state, &loaded, &[visit(&loaded, 5)]);
     assert!(lanes(&state, &loaded).contains(&"idle"));
 }
 
@@ -152,7 +152,7 @@ fn the_first_failed_test_opens_and_the_selection_switches_tests() {
 fn the_cluster_state_is_that_of_the_picked_test() {
     let loaded = loaded(&[lab("a", 0, 3, false, "pass"), lab("b", 90_001, 5, false, "pass")].concat());
     let mut state = first_view(&loaded, 600.0);
-    let peers = |state: &State| state.cluster_state(&loaded, 40).map(|cluster| cluster.rows.len());
+    let peers = |state: &State| state.cluster_state(&loaded).map(|cluster| cluster.rows.len());
     assert_eq!((picked(&state, &loaded).as_deref(), peers(&state)), (Some("a"), Some(3)));
     run(&mut state, &loaded, &[Command::PickTest(Some(loaded.tests()[1].id))]);
     assert_eq!(peers(&state), Some(5));
@@ -169,4 +169,66 @@ fn a_simulated_deadlock_of_a_few_nanoseconds_fills_the_view() {
     "#;
     let view = first_view(&crate::ui::panels::details::tests::loaded(trace, true), 600.0).view;
     assert!(view.contains(199_400) && view.contains(199_600) && view.length() < 1_000, "{view:?}");
+}
+
+#[test]
+fn going_to_a_time_or_an_event_of_another_test_shows_that_test() {
+    let loaded = loaded(&[lab("first", 0, 5, false, "pass"), lab("second", 200_000, 3, false, "pass")].concat());
+    let last = EventId(loaded.run.trace().len() as u32 - 1);
+    let ways = [Command::Mark(230_000), Command::GoTo(230_000), Command::Select(last), Command::CursorTo(last)];
+    for way in ways {
+        let mut state = first_view(&loaded, 600.0);
+        assert_eq!((picked(&state, &loaded).as_deref(), bands(&state, &loaded)), (Some("first"), 5));
+        run(&mut state, &loaded, std::slice::from_ref(&way));
+        assert_eq!((picked(&state, &loaded).as_deref(), bands(&state, &loaded)), (Some("second"), 3), "{way:?}");
+        run(&mut state, &loaded, &[Command::Back]);
+        assert_eq!(picked(&state, &loaded).as_deref(), Some("first"), "{way:?}");
+    }
+}
+
+#[test]
+fn a_clean_run_opens_with_the_cursor_on_its_last_commit_and_a_plain_log_on_its_first_line() {
+    let loaded = loaded(&[lab("first", 0, 5, false, "pass"), lab("second", 200_000, 3, false, "pass")].concat());
+    let mut state = first_view(&loaded, 600.0);
+    let kind = |state: &State| state.cursor(&loaded).map(|event| loaded.run.trace().event(event).kind_name());
+    assert_eq!((state.moment, kind(&state), state.touched), (Some(2), Some("commit"), false));
+    run(&mut state, &loaded, &[Command::PickTest(Some(loaded.tests()[1].id))]);
+    assert_eq!((state.moment, kind(&state)), (Some(200_002), Some("commit")));
+    let log = super::loaded(&"{\"ts\":1,\"kind\":\"log\",\"msg\":\"hello\"}\n".repeat(3));
+    assert_eq!(first_view(&log, 600.0).cursor(&log), Some(EventId(0)));
+}
+
+#[test]
+fn a_failed_test_opens_before_its_teardown() {
+    let loaded = loaded(
+        r#"
+        {"ts":1000,"test":"t","task":1,"kind":"test.begin","name":"t"}
+        {"ts":2000,"test":"t","peer":0,"task":2,"term":1,"kind":"role","role":"leader"}
+        {"ts":3000,"test":"t","peer":1,"task":3,"term":1,"kind":"role","role":"follower"}
+        {"ts":4000,"test":"t","peer":0,"task":1,"kind":"peer.stop"}
+        {"ts":4000,"test":"t","peer":1,"task":1,"kind":"peer.stop"}
+        {"ts":4000,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"no agreement"}
+        "#,
+    );
+    let state = first_view(&loaded, 600.0);
+    assert!(state.finding.is_some());
+    assert_eq!(state.cursor(&loaded), Some(EventId(2)));
+}
+
+#[test]
+fn a_finding_is_framed_until_its_hold_ends() {
+    let mut report = loaded(TWO_LEADERS).report.expect("it is checked");
+    report.findings.truncate(1);
+    report.findings[0].witnesses.truncate(1);
+    report.findings[0].witnesses[0].event = 0;
+    let mut loaded = loaded(
+        r#"
+        {"ts":1000,"task":1,"kind":"lock.acquire","lock":"mu","seq":1}
+        {"ts":120000000,"task":1,"kind":"lock.release","lock":"mu","seq":1}
+        {"ts":900000000,"task":1,"kind":"task.end"}
+        "#,
+    );
+    loaded.judge(report);
+    let view = first_view(&loaded, 600.0).view;
+    assert!(view.contains(1_000) && view.contains(120_000_000) && view.length() < 200_000_000, "{view:?}");
 }

@@ -2,11 +2,6 @@
 
 use super::*;
 
-/// The groups that have these lanes.
-fn groups(loaded: &Loaded, lanes: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
-    lanes.into_iter().filter_map(|lane| loaded.scene.group_of(lane)).collect()
-}
-
 fn peers(loaded: &Loaded) -> BTreeSet<usize> {
     (0..loaded.scene.groups.len()).filter(|group| loaded.scene.groups[*group].peer.is_some()).collect()
 }
@@ -41,21 +36,21 @@ fn collapsed_peers_get_gaps_if_there_is_spare_height() {
     assert!(gaps(&state).iter().all(|gap| (1.0..20.0).contains(gap)), "they share it: {:?}", gaps(&state));
     assert!(state.layout.height() <= f64::from(height) + 20.0, "all rows still fit");
     assert!(state.measured((1000.0, 4_000.0), &loaded));
-    assert!(gaps(&state).iter().all(|gap| (20.0..40.0).contains(gap)), "but not far apart: {:?}", gaps(&state));
+    assert!(gaps(&state).iter().all(|gap| (20.0..=60.0).contains(gap)), "but not far apart: {:?}", gaps(&state));
     assert!(!state.measured((1000.0, 4_000.0), &loaded), "the same size changes nothing");
 }
 
 #[test]
 fn going_to_an_event_pins_only_its_lane() {
     let loaded = loaded(TWO_LEADERS);
-    let mut state = opened_low(&loaded);
+    let mut state = opened_in(&loaded, 160.0);
     let headings = state.layout.rows().len();
     for event in 0..loaded.run.trace().len() as u32 {
-        run(&mut state, &loaded, &[Command::Select(EventId(event))]);
+        run(&mut state, &loaded, &[visit(&loaded, event)]);
         let Some(lane) = loaded.scene.lane_of(loaded.run.trace(), EventId(event)) else { continue };
         let row = state.layout.row_of_lane(lane).expect("every lane has a row");
         assert_eq!(state.layout.lane_on(row.of), Some(lane), "event {event}");
-        assert!(state.layout.rows().len() <= headings + 1 && state.layout.height() <= 120.0, "event {event}");
+        assert!(state.layout.rows().len() <= headings + 1 && state.layout.height() <= 160.0, "event {event}");
     }
 }
 
@@ -67,7 +62,7 @@ fn manual_collapsing_and_expanding_persists() {
     run(&mut state, &loaded, &[Command::ToggleGroup(last)]);
     assert!(!state.collapsed.contains(&last));
     for _ in 0..3 {
-        run(&mut state, &loaded, &[Command::NextFinding, Command::NextWitness]);
+        run(&mut state, &loaded, &[Command::NextFinding]);
         assert!(!state.collapsed.contains(&last), "it stays unfolded");
     }
     run(&mut state, &loaded, &[Command::ToggleGroup(last)]);
@@ -90,18 +85,6 @@ fn manual_collapsing_and_expanding_persists() {
 }
 
 #[test]
-fn keys_walk_into_folded_groups() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened_low(&loaded);
-    let mut walked = BTreeSet::new();
-    for _ in 0..loaded.scene.lanes.len() {
-        run(&mut state, &loaded, &[Command::LaneBelow]);
-        walked.extend(state.lane);
-    }
-    assert_eq!(groups(&loaded, walked), (0..loaded.scene.groups.len()).collect::<BTreeSet<usize>>());
-}
-
-#[test]
 fn reload_keeps_the_same_peers_collapsed_when_indexes_shift() {
     let run_of = |peers: &[u32]| {
         let line =
@@ -119,30 +102,4 @@ fn reload_keeps_the_same_peers_collapsed_when_indexes_shift() {
     run(&mut state, &after, &[Command::ToggleGroup(0), Command::ToggleGroup(0)]);
     state.reopened(&after, &less);
     assert_eq!(*state.collapsed, five(&less));
-}
-
-#[test]
-fn finding_only_mode_hides_other_lanes_and_is_in_the_history() {
-    let loaded = loaded(TWO_LEADERS);
-    let mut state = opened(&loaded);
-    let all = state.layout.rows().len();
-    run(&mut state, &loaded, &[Command::ToggleAlone]);
-    assert!(!state.alone, "the mode needs a selected finding");
-    run(&mut state, &loaded, &[Command::NextFinding, Command::ToggleAlone]);
-    let alone = state.layout.rows().len();
-    assert!(alone < all, "{alone} of {all} rows");
-    run(&mut state, &loaded, &[Command::NextWitness]);
-    assert!(state.alone, "its witnesses are there");
-    // Selecting an unrelated event shows all lanes again.
-    let trace = loaded.run.trace();
-    let hidden = (0..trace.len() as u32).map(EventId).find(|event| {
-        let lane = loaded.scene.lane_of(trace, *event);
-        lane.is_some_and(|lane| state.layout.row_of_lane(lane).is_none())
-    });
-    run(&mut state, &loaded, &[Command::Select(hidden.expect("there are other lanes"))]);
-    assert_eq!((state.alone, state.layout.rows().len()), (false, all));
-    run(&mut state, &loaded, &[Command::Back]);
-    assert_eq!((state.alone, state.layout.rows().len()), (true, alone));
-    run(&mut state, &loaded, &[Command::ToggleAlone]);
-    assert_eq!(state.layout.rows().len(), all);
 }

@@ -6,11 +6,7 @@ use super::*;
 fn pan_scroll_and_zoom_go_in_the_expected_directions() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened_in(&loaded, 100.0);
-    run(&mut state, &loaded, &[Command::ToggleAllGroups, Command::ScrollDown]);
-    assert_eq!(state.scroll, 50.0, "half of the strip");
-    run(&mut state, &loaded, &[Command::ScrollUp]);
-    assert_eq!(state.scroll, 0.0);
-    run(&mut state, &loaded, &[Command::ScrollBy(10.0), Command::ScrollBy(f64::NAN)]);
+    run(&mut state, &loaded, &[Command::ToggleAllGroups, Command::ScrollBy(10.0), Command::ScrollBy(f64::NAN)]);
     assert_eq!(state.scroll, 10.0, "NaN does not scroll");
     let whole = state.view;
     run(&mut state, &loaded, &[Command::ZoomIn]);
@@ -74,18 +70,8 @@ fn history_is_bounded_and_a_new_step_clears_forward() {
 }
 
 #[test]
-fn each_toggle_changes_only_its_own_setting() {
-    let mut state = State::new(Settings { events: true, ..Settings::default() });
-    let mut after = |command: Command| {
-        assert_eq!(state.apply(&command, None), None);
-        let Settings { findings, details, events, arrows, edges, .. } = state.settings;
-        [findings, details, events, arrows, edges]
-    };
-    assert_eq!(after(Command::ToggleFindings), [false, true, true, true, true]);
-    assert_eq!(after(Command::ToggleDetails), [false, false, true, true, true]);
-    assert_eq!(after(Command::ToggleEvents), [false, false, false, true, true]);
-    assert_eq!(after(Command::ToggleArrows), [false, false, false, false, true]);
-    assert_eq!(after(Command::ToggleEdges), [false; 5]);
+fn the_theme_cycles_and_one_overlay_is_open_at_a_time() {
+    let mut state = State::new(Settings::default());
     let themes = [Theme::Light, Theme::Dark, Theme::System].map(|expected| {
         state.apply(&Command::NextTheme, None);
         (state.settings.theme, expected)
@@ -117,30 +103,6 @@ fn reload_clears_the_history_and_the_selected_finding() {
 }
 
 #[test]
-fn going_to_the_effect_retraces_the_step_to_the_cause() {
-    // Task 1 spawns tasks 2 and 3. The first effect of the second spawn is event 3, not event 4.
-    let loaded = loaded(
-        r#"
-        {"ts":1000,"task":1,"kind":"task.spawn","child":2}
-        {"ts":2000,"task":1,"kind":"task.spawn","child":3}
-        {"ts":3000,"task":2,"kind":"task.begin"}
-        {"ts":4000,"task":3,"kind":"task.begin"}
-        {"ts":5000,"task":3,"kind":"log","msg":"here"}
-        "#,
-    );
-    let mut state = opened(&loaded);
-    let mut after = |commands: &[Command]| {
-        run(&mut state, &loaded, commands);
-        state.event.map(|event| event.0)
-    };
-    assert_eq!(after(&[Command::Select(EventId(4)), Command::CameFrom]), Some(1));
-    assert_eq!(after(&[Command::LedTo]), Some(4), "not to where task 3 begins");
-    assert_eq!(after(&[Command::LedTo]), Some(4), "no other task depends on this event");
-    // Selecting another event in between discards the trail.
-    assert_eq!(after(&[Command::CameFrom, Command::PreviousEvent, Command::LedTo]), Some(2));
-}
-
-#[test]
 fn causal_past_without_a_selected_event_selects_the_last_witness() {
     let loaded = loaded(TWO_LEADERS);
     let mut state = opened(&loaded);
@@ -150,7 +112,7 @@ fn causal_past_without_a_selected_event_selects_the_last_witness() {
     run(&mut state, &loaded, &[Command::Select(EventId(1)), Command::TogglePast]);
     assert_eq!((state.settings.past, state.event), (false, Some(EventId(1))), "the selection is kept");
     run(&mut state, &loaded, &[Command::ClearSelection, Command::ClearSelection, Command::TogglePast]);
-    assert!(state.event.is_some(), "the first visible event is selected");
+    assert!(state.event.is_some(), "the event at the cursor is selected");
 }
 
 #[test]
@@ -207,4 +169,18 @@ fn measured_duration_is_clock_time_on_the_causal_axis() {
     run(&mut state, &loaded, &[Command::Select(EventId(2)), Command::Select(EventId(0)), Command::MeasureSince]);
     let (place, lasts) = state.between.expect("it is measured");
     assert_eq!((state.range, lasts.length()), (Some(place), 8_000));
+}
+
+#[test]
+fn the_cursor_moves_without_the_selection_and_tells_simultaneous_events_apart() {
+    let loaded = loaded(TWO_LEADERS);
+    let mut state = opened(&loaded);
+    assert_eq!(state.cursor_place(&loaded), None);
+    // The first two events are both at 10 µs.
+    run(&mut state, &loaded, &[Command::Select(EventId(5)), Command::CursorTo(EventId(0))]);
+    assert_eq!((state.event, state.cursor(&loaded)), (Some(EventId(5)), Some(EventId(0))));
+    run(&mut state, &loaded, &[Command::MoveCursor(10_000)]);
+    assert_eq!((state.event, state.cursor(&loaded)), (Some(EventId(5)), Some(EventId(1))));
+    run(&mut state, &loaded, &[Command::NextEvent]);
+    assert_eq!((state.event, state.cursor_place(&loaded)), (Some(EventId(2)), Some(11_000)));
 }

@@ -29,7 +29,7 @@ fn task_with_an_open_hold_or_wait_keeps_its_lane() {
     };
     assert_eq!(first(""), ["peer 0", "w ×2"]);
     let holds = r#"{"ts":2,"peer":0,"task":1,"kind":"lock.acquire","lock":"mu"}"#;
-    assert_eq!(first(holds), ["peer 0", "w (1)", "w (2)", "mu"]);
+    assert_eq!(first(holds), ["peer 0", "summary", "w (1)", "w (2)", "mu"]);
     let wait = |ts: u32| format!("{{\"ts\":{ts},\"peer\":0,\"task\":{ts},\"kind\":\"lock.wait\",\"lock\":\"mu\"}}\n");
     assert_eq!(labels(&(wait(1) + &wait(2))), ["peer 0", "task 1", "task 2", "no peer", "mu"]);
 }
@@ -169,14 +169,14 @@ fn faults(faults: &[&str], ends: bool) -> String {
 
 #[test]
 fn fault_lasts_until_it_is_undone() {
-    assert_eq!(faults(&["crash 0", "restart 0"], false), "strip 0: Fault 0-1");
-    assert_eq!(faults(&["crash 0", "restart 1"], false), "strip 0: Fault 0..; points: Fault 1");
-    assert_eq!(faults(&["crash", "restart 0"], false), "strip 0: Fault 0-1", "a crash that names no peer");
+    assert_eq!(faults(&["crash 0", "restart 0"], false), "strip 0: Down 0-1");
+    assert_eq!(faults(&["crash 0", "restart 1"], false), "strip 0: Down 0..; points: Fault 1");
+    assert_eq!(faults(&["crash", "restart 0"], false), "strip 0: Down 0-1", "a crash that names no peer");
     assert_eq!(faults(&["partition 0", "partition 1"], false), "strip 0: Fault 0-1 | Fault 1..");
-    assert_eq!(faults(&["partition 0", "crash 0"], true), "strip 0: Fault 0-2; strip 1: Fault 1-2");
+    assert_eq!(faults(&["partition 0", "crash 0"], true), "strip 0: Fault 0-1 | Down 1-2");
     assert_eq!(faults(&["delay 0"], false), "points: Fault 0", "a delay that is never undone is a single event");
-    assert_eq!(faults(&["delay 0", "heal"], false), "strip 0: Fault 0-1");
-    let most = vec!["crash 0"; 65];
+    assert_eq!(faults(&["delay 0", "heal"], false), "strip 0: Unreliable 0-1");
+    let most = vec!["drop"; 65];
     let text = faults(&most, false);
     assert!(text.ends_with("points: Fault 64"), "faults beyond 64 open ones are single events: {text}");
 }

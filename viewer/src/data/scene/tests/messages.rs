@@ -117,29 +117,6 @@ fn one_way_messages() {
 }
 
 #[test]
-fn the_stale_reply_of_a_finding_is_marked() {
-    let trace = trace_from_jsonl(
-        r#"
-        {"ts":1,"peer":0,"term":1,"task":"a","kind":"rpc.send","rpc":1,"method":"RequestVote","to":1,"msg_term":1}
-        {"ts":2,"peer":1,"term":1,"task":"b","kind":"rpc.recv","rpc":1,"from":0}
-        {"ts":3,"peer":1,"term":1,"task":"b","kind":"rpc.reply","rpc":1,"msg_term":1,"granted":true}
-        {"ts":4,"peer":0,"term":2,"task":"c","kind":"term"}
-        {"ts":5,"peer":0,"term":2,"task":"a","kind":"rpc.return","rpc":1}
-        {"ts":6,"peer":0,"term":2,"task":"a","kind":"reply.used","rpc":1,"purpose":"count the vote"}
-        {"ts":7,"peer":1,"term":1,"task":"d","kind":"rpc.recv","rpc":2,"from":0}
-        "#,
-    );
-    let facts = Facts::new(&trace, &[]);
-    let mut scene = Scene::new(&facts);
-    let report = check_facts(&facts, &Options::default());
-    assert_eq!(report.findings.iter().map(|finding| finding.detector).collect::<Vec<_>>(), ["stale-reply-acted-on"]);
-    scene.mark(&trace, &report);
-    let marked = |route: &Route| (0..route.legs.len()).map(|at| route.fold.severity(at)).collect::<Vec<_>>();
-    let error = Some(Severity::Error);
-    assert_eq!(scene.routes.iter().map(marked).collect::<Vec<_>>(), [vec![error, None], vec![error]]);
-}
-
-#[test]
 fn stale_reply_is_detected_without_a_term_in_the_request() {
     check_routes(
         r#"
@@ -295,24 +272,6 @@ fn missing_peers_are_taken_from_the_other_end() {
 }
 
 #[test]
-fn leg_is_marked_by_its_receipt_and_by_events_without_a_peer() {
-    let jsonl = r#"
-        {"ts":1,"kind":"msg.send","msg":"a","from":0,"to":1}
-        {"ts":2,"peer":1,"kind":"msg.recv","msg":"a","from":0}
-        {"ts":3,"peer":0,"kind":"msg.send","msg":"b","to":1}
-        {"ts":4,"peer":1,"kind":"log","msg":"so peer 1 is known"}
-    "#;
-    let trace = trace_from_jsonl(jsonl);
-    for (witness, expected) in [(0, [true, false]), (1, [true, false]), (2, [false, true]), (3, [false, false])] {
-        let mut scene = Scene::new(&Facts::new(&trace, &[]));
-        routes::mark(&trace, &mut scene.routes, &[(EventId(witness), Severity::Error)]);
-        let legs = scene.routes.iter().flat_map(|route| (0..route.legs.len()).map(move |at| (route, at)));
-        let marked: Vec<bool> = legs.map(|(route, at)| route.fold.severity(at).is_some()).collect();
-        assert_eq!(marked, expected, "event {witness}");
-    }
-}
-
-#[test]
 fn reordered_and_duplicated_messages_are_counted() {
     let trace = trace_from_jsonl(
         r#"
@@ -331,5 +290,4 @@ fn reordered_and_duplicated_messages_are_counted() {
         [0, 1, 2, 3].map(|leg| (legs.overtook(leg), legs.is_copy(leg))),
         [(1, false), (1, true), (0, false), (0, false)]
     );
-    assert_eq!((legs.disorder_within(0..9), legs.wrong_within(0..9)), ((2, 1), 1));
 }

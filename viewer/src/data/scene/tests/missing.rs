@@ -5,7 +5,7 @@ use peerscope_trace::model::SourceId;
 use peerscope_trace::read::{Problem, ProblemKind};
 
 use super::*;
-use crate::data::words::event_tooltips;
+use crate::data::words::block_tooltip;
 
 fn problem(kind: ProblemKind) -> Problem {
     Problem { source: Some(SourceId(0)), kind, offset: None, detail: String::new() }
@@ -97,7 +97,11 @@ fn torn(jsonl: &str, event: u32) -> (String, String) {
     let facts = Facts::new(&trace, &problems);
     let scene = Scene::new(&facts);
     let lines = |text: String| text.lines().map(str::trim).collect::<Vec<_>>().join("\n");
-    let description = event_tooltips(&facts, scene.times(&trace), EventId(event)).concat();
+    let own = &scene.lanes[scene.lane_of(&trace, EventId(event)).expect("a lane")];
+    let blocks = own.tracks.iter().flat_map(|track| (0..track.len()).map(|index| track.block(index)));
+    let begun = blocks.filter(|block| block.begin.0 == event && (block.look.should_end() || block.look.is_role()));
+    let description =
+        Vec::from_iter(begun.take(1).flat_map(|block| block_tooltip(&facts, scene.times(&trace), own, block)));
     (lines(render(&facts, &scene)), description.join("; "))
 }
 
@@ -120,7 +124,7 @@ fn role_in_a_damaged_file_is_known_up_to_the_last_event_of_its_peer() {
         "== peer 0\nrole\n\
          main: Follower t3 0 | OtherRole 0-1 | Candidate t4 1-2 | OtherRole 2-4 | Follower t6 4 | OtherRole 4-5 | \
          OtherRole t7 5 | OtherRole 5..\n\
-         levels: 1: Committed 5\npoints: Log t7 5\nno task\npoints: Line 2\n\
+         points: Log t7 5\nno task\npoints: Line 2\n\
          == peer 1\nrole\nmain: Leader t4 3-6 | OtherRole 6..\nno task\npoints: Line 6"
     );
     assert_eq!(
@@ -186,5 +190,6 @@ fn damage_in_one_file_does_not_affect_another() {
     problems.push(problem(ProblemKind::Truncated));
     let facts = Facts::new(&trace, &problems);
     let bands: Vec<_> = Scene::new(&facts).lanes.iter().map(|lane| render_lane(&trace, lane)).collect();
-    assert_eq!(bands, ["role\n  main: Leader t2 0 | OtherRole 0..\n", "role\n  main: Leader t2 1..\n"]);
+    assert_eq!(bands[0], "leader\n  main: Leader 0 | NoLeader 0-1 | TwoLeaders 1 | NoLeader 1..\n");
+    assert_eq!(bands[1..], ["role\n  main: Leader t2 0 | OtherRole 0..\n", "role\n  main: Leader t2 1..\n"]);
 }

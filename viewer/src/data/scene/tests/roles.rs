@@ -178,7 +178,7 @@ fn highest_priority_role_represents_a_merged_piece() {
         end: 0,
         longest,
         busy: 0,
-        worst: None,
+
         grade,
     };
     assert_eq!(band.standing_for(piece(2, 3, 2, 1)), 3, "being down has priority over being a follower");

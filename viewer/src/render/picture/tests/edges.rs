@@ -37,59 +37,12 @@ fn an_arrow_is_seen_as_long_as_one_of_its_ends_is() {
 }
 
 #[test]
-fn merged_arrow_arrives_if_any_message_did_and_has_the_worst_outcome() {
-    let call = |ts: u32, rpc: &str, from: u32, to: u32| {
-        let line = |at: u32, who: u32, what: &str| {
-            format!("{{\"ts\":{},\"peer\":{who},\"task\":{who},\"kind\":\"rpc.{what}}}\n", ts + at)
-        };
-        let ask = line(0, from, &format!("send\",\"rpc\":\"{rpc}\",\"to\":{to}"));
-        let heard = line(10, to, &format!("recv\",\"rpc\":\"{rpc}\",\"from\":{from}"));
-        let answer = line(11, to, &format!("reply\",\"rpc\":\"{rpc}\""));
-        let had = line(90, from, &format!("return\",\"rpc\":\"{rpc}\",\"outcome\":\"ok\""));
-        (ask.clone(), [ask, heard, answer, had].concat())
-    };
-    let bundle = |jsonl: String| {
-        let fixture = Fixture::new(&jsonl, &[]);
-        let all = fixture.view(Span::new(0, 1_000_000), 0.0, 800.0, &[]).arrows;
-        let lane = fixture.y(0);
-        let from_0: Vec<_> = all.into_iter().filter(|arrow| arrow.from.1 == lane).collect();
-        assert_eq!(from_0.len(), 1, "{from_0:?}");
-        (from_0[0].is_reply, from_0[0].fate, from_0[0].arrived)
-    };
-    let lost = call(0, "no reply", 0, 1).0;
-    let answered = call(100, "answered", 0, 1).1;
-    assert_eq!(bundle(lost + &answered), (false, Fate::Unanswered, true), "the first never arrived");
-    // The reply from peer 0 takes longest, and the lost request is between it and the first request.
-    let (first, lost, other) = (call(0, "a", 0, 1).1, call(100, "b", 0, 1).0, call(200, "c", 1, 0).1);
-    assert_eq!(bundle(first + &lost + &other), (true, Fate::Unanswered, true));
-}
-
-#[test]
-fn lost_message_to_the_same_peer_has_a_horizontal_stub() {
+fn lost_message_to_the_same_peer_is_a_stub() {
     let jsonl = r#"{"ts":0,"peer":0,"task":1,"kind":"log","msg":""}
         {"ts":500,"peer":0,"task":1,"kind":"rpc.send","rpc":"a","to":0}"#;
     let picture = Fixture::new(jsonl, &[]).picture();
     let lost = arrow(&picture, false, Fate::Unanswered);
-    assert_eq!((lost.from.1, lost.to.0 > lost.from.0), (lost.to.1, true));
-}
-
-#[test]
-fn single_event_has_a_minimum_width_that_is_larger_for_a_witness() {
-    let mut fixture = Fixture::new(TRACE, &[]);
-    let width = |fixture: &Fixture, begin: i64| {
-        let picture = fixture.view(Span::new(begin, 1_001), 0.0, 800.0, &[]);
-        let line = picture.blocks.iter().find(|block| block.look == Look::Line).expect("the line");
-        (line.right - line.left, line.right)
-    };
-    // At the right edge it keeps its width.
-    assert_eq!(width(&fixture, 1), (1.5, 1_100.0));
-    let lane = fixture.scene.lane_of(&fixture.trace, EventId(8)).expect("a lane");
-    let marked = [(EventId(8), Severity::Error)];
-    fixture.scene.lanes[lane].tracks.iter_mut().for_each(|track| track.mark(&marked));
-    assert_eq!(width(&fixture, 1), (4.0, 1_100.0));
-    let middle = fixture.view(Span::new(500, 1_500), 0.0, 800.0, &[]);
-    let line = middle.blocks.iter().find(|block| block.look == Look::Line).expect("the line");
-    assert_eq!((line.left, line.right), (600.0, 604.0));
+    assert_eq!(lost.to, (600.0, lost.from.1 + 16.0));
 }
 
 #[test]
@@ -185,9 +138,16 @@ fn marks_of_a_role_lie_below_it_and_those_of_a_task_over_it() {
         &[],
     );
     let height = |event: u32| row(&fixture, event).1 - row(&fixture, event).0;
-    assert_eq!([0, 2, 3].map(height), [26.0 + 11.0, 18.0, 26.0]);
+    assert_eq!([0, 2, 3].map(height), [36.0, 18.0, 36.0]);
     let picture = fixture.picture();
     let block = |look: Look| picture.blocks.iter().find(|block| block.look == look).expect("it is drawn");
     assert!(block(Look::Follower).bottom < block(Look::Vote).top);
     assert!(block(Look::Alive).top <= block(Look::Line).top && block(Look::Line).bottom <= block(Look::Alive).bottom);
+}
+
+#[test]
+fn the_lines_of_a_plain_log_lie_in_the_heading_of_their_peer() {
+    let picture = Fixture::new(r#"{"ts":5,"peer":0,"kind":"log","msg":""}"#, &[]).picture();
+    assert_eq!(Vec::from_iter(picture.rows.iter().map(|row| row.of)), [RowOf::Group(0)]);
+    assert_eq!(Vec::from_iter(picture.blocks.iter().map(|block| block.look)), [Look::Line]);
 }

@@ -3,17 +3,6 @@
 use super::*;
 use crate::render::picture::Focus;
 
-/// The example trace with these witnesses marked, as a report would mark them.
-fn marked(collapsed: &[usize], witnesses: &[u32]) -> Fixture {
-    let mut fixture = Fixture::new(TRACE, collapsed);
-    let marks: Vec<_> = witnesses.iter().map(|event| (EventId(*event), Severity::Error)).collect();
-    fixture.scene.lanes.iter_mut().flat_map(|lane| &mut lane.tracks).for_each(|track| track.mark(&marks));
-    for route in &mut fixture.scene.routes {
-        (0..route.legs.len()).for_each(|at| route.fold.mark(at, Severity::Error));
-    }
-    fixture
-}
-
 fn seen(fixture: &Fixture, visible: Span, scroll: f64, emphasis: Emphasis<'_>) -> Picture {
     let scale = TimeScale { visible, left: 100.0, width: 1_000.0 };
     let viewport = Viewport { scale, top: 50.0, height: 800.0, scroll };
@@ -29,13 +18,13 @@ fn no_lane_is_dimmed_without_a_finding() {
     let fixture = Fixture::new(TRACE, &[]);
     assert!(!focus(&fixture, &[]).steps_back(0));
     let of_peer_0 = focus(&fixture, &[EventId(2)]);
-    assert!(!of_peer_0.steps_back(0) && of_peer_0.steps_back(1));
+    assert!(!of_peer_0.steps_back(1) && of_peer_0.steps_back(2));
 }
 
 #[test]
 fn role_of_a_collapsed_peer_is_not_dimmed() {
     let groups = [0, 1].map(|peer| Fixture::new(TRACE, &[]).group(peer));
-    let fixture = marked(&groups, &[]);
+    let fixture = Fixture::new(TRACE, &groups);
     let roles = groups.map(|group| fixture.scene.groups[group].lanes.start as u32);
     let task = fixture.scene.lane_of(&fixture.trace, EventId(3)).expect("a lane") as u32;
     assert_eq!(focus(&fixture, &[EventId(3)]).lanes, BTreeSet::from([roles[0], task]));
@@ -48,19 +37,19 @@ fn role_of_a_collapsed_peer_is_not_dimmed() {
 
 #[test]
 fn block_of_a_witness_is_framed_unless_it_is_instant_or_merged() {
-    let fixture = marked(&[], &[2, 8]);
+    let fixture = Fixture::new(TRACE, &[]);
     let witnesses = [EventId(2), EventId(8)];
     let looks = |visible: Span| -> Vec<Look> {
         let picture = seen(&fixture, visible, 0.0, Emphasis { witnesses: &witnesses, ..Emphasis::default() });
         picture.focus.blocks.iter().map(|place| picture.blocks[*place].look).collect()
     };
-    assert_eq!(looks(Span::new(0, 1_001)), [Look::Leader], "the line of event 8 took no time");
-    assert_eq!(looks(Span::new(0, 10_000_000)), [], "it is merged with earlier blocks");
+    assert_eq!(looks(Span::new(0, 1_001)), [Look::Leader; 2], "the line of event 8 took no time");
+    assert_eq!(looks(Span::new(0, 10_000_000)), [Look::Leader], "the role is merged with earlier blocks");
 }
 
 #[test]
 fn messages_are_highlighted_by_their_send_or_receipt() {
-    let fixture = marked(&[], &[]);
+    let fixture = Fixture::new(TRACE, &[]);
     let sent = |witness: u32| -> Vec<f32> {
         let witnesses = [EventId(witness)];
         let picture =
@@ -73,7 +62,7 @@ fn messages_are_highlighted_by_their_send_or_receipt() {
 
 #[test]
 fn a_link_is_drawn_as_long_as_it_crosses_the_strip() {
-    let fixture = marked(&[], &[]);
+    let fixture = Fixture::new(TRACE, &[]);
     let links = [(EventId(3), EventId(4))];
     let at = |scroll: f64| {
         let emphasis = Emphasis { witnesses: &[EventId(3)], links: &links, ..Emphasis::default() };

@@ -19,10 +19,10 @@ fn message_to_a_hidden_peer_is_a_stub_towards_its_position() {
     let picture = fixture.picture();
     let request = arrow(&picture, false, Fate::Arrived);
     assert_eq!((request.from, request.cut), ((300.0, fixture.y(3)), Some(Cut { event: EventId(4), is_sender: false })));
-    assert!(request.to.0 > request.from.0 && request.to.1 > request.from.1, "later, and down: {request:?}");
+    assert!(request.to.0 == request.from.0 && request.to.1 > request.from.1, "down: {request:?}");
     let reply = arrow(&picture, true, Fate::Arrived);
     assert_eq!((reply.to, reply.cut), ((600.0, fixture.y(6)), Some(Cut { event: EventId(5), is_sender: true })));
-    assert!(reply.from.0 < reply.to.0 && reply.from.1 > reply.to.1, "from earlier, from below: {reply:?}");
+    assert!(reply.from.0 == reply.to.0 && reply.from.1 > reply.to.1, " from below: {reply:?}");
     let lost = arrow(&picture, false, Fate::Unanswered);
     assert!(
         lost.cut.is_none() && lost.to.1 > lost.from.1,
@@ -33,7 +33,7 @@ fn message_to_a_hidden_peer_is_a_stub_towards_its_position() {
     assert_eq!(exits, [4, 5]);
     assert_eq!(picture.exits[0].at, request.to);
     // With the peers swapped, the stub points up.
-    let moved = without(1, &[1, 0]).picture();
+    let moved = without(1, &[0, 2, 1]).picture();
     let request = arrow(&moved, false, Fate::Arrived);
     assert!(request.to.1 < request.from.1, "{request:?}");
 }
@@ -47,7 +47,7 @@ fn stub_is_drawn_only_if_its_remaining_end_is_in_view() {
     assert_eq!(arrows(all, 500.0, 800.0), [], "it is scrolled away");
     assert_eq!(arrows(all, 0.0, 10.0), []);
     let late = arrows(Span::new(250, 800), 0.0, 800.0);
-    assert!(late.iter().all(|arrow| arrow.is_reply || arrow.fate == Fate::Unanswered), "{late:?}");
+    assert!(late.iter().all(|arrow| arrow.leg.is_reply || arrow.leg.fate == Fate::Unanswered), "{late:?}");
     let hidden = (0..fixture.scene.lanes.len()).collect();
     let arranged = Arrangement { hidden: Arc::new(hidden), ..Arrangement::default() };
     let none = Fixture { layout: Layout::new(&fixture.scene, &Shown { arranged, ..Shown::default() }), ..fixture };

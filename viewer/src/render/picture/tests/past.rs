@@ -45,7 +45,7 @@ fn task_outside_the_causal_past_is_dimmed_entirely() {
             let track = &fixture.scene.lanes[block.lane as usize].tracks[usize::from(block.track)];
             track.block(block.piece.first as usize).begin == EventId(event) && block.look == Look::Leader
         };
-        first.blocks.iter().position(begun).expect("such a block")
+        first.blocks.iter().rposition(begun).expect("such a block")
     };
     assert!(first.steps_back(place(2)), "it does not lead yet");
     assert!(seen(&fixture, 2).steps_back(place(2)), "the role only begins at this event");

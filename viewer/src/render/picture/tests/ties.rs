@@ -35,7 +35,6 @@ fn few_ties_are_all_shown_and_many_only_for_the_selection() {
     assert_eq!(ties(&far, Span::new(0, 2_000), nothing), [], "twenty are few, but here they are a clump");
     let begin = Emphasis { event: Some(EventId(201)), ..nothing };
     assert_eq!(ties(&fixture, Span::new(0, 10_000), begin), [(200, 201, true)]);
-    assert_eq!(ties(&fixture, Span::new(0, 18), Emphasis { hides_ties: true, ..nothing }), []);
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub(super) fn text(ui: &mut Ui, text: &str) {
 
 /// The title at the top of the panel.
 pub(super) fn title(ui: &mut Ui, text: &str) {
-    prose::label(ui, text, 14.0, ui.visuals().strong_text_color());
+    prose::label(ui, text, 13.0, ui.visuals().strong_text_color());
 }
 
 /// A line of source code.
@@ -44,18 +44,6 @@ pub(super) fn code(ui: &mut Ui, line: &str) {
 /// Secondary running text.
 pub(super) fn weak(ui: &mut Ui, text: &str) {
     prose::label(ui, text, 12.0, ui.visuals().weak_text_color());
-}
-
-/// A description: its first line as a title, and the other lines indented below.
-pub(super) fn titled_lines(ui: &mut Ui, lines: &[String]) {
-    let Some((title, rest)) = lines.split_first() else { return };
-    text(ui, title);
-    for line in rest {
-        ui.horizontal_top(|ui| {
-            ui.add_space(8.0);
-            ui.vertical(|ui| weak(ui, line));
-        });
-    }
 }
 
 /// A field's name and value. The tooltip shows the full value, and a click copies it.

@@ -28,5 +28,5 @@ pub(super) fn show(ui: &mut Ui, step: &Step, nearest: EventId, loaded: &Loaded, 
     }
     heading(ui, "Nearest event of its task");
     let relation = if nearest < step.event { "after" } else { "before" };
-    loaded.run.facts(|facts| link(ui, facts, loaded.scene.clock(), relation, nearest, false, commands));
+    loaded.run.facts(|facts| link(ui, facts, loaded, relation, nearest, commands));
 }

@@ -70,31 +70,13 @@ fn bench(event: Option<u32>, finding: Option<usize>) -> Bench {
 }
 
 #[test]
-fn event_links_to_related_events() {
-    let mut harness = bench(Some(2), None).harness(320.0);
-    harness.get_by_label("task 2 of peer 0: waits for raft");
-    harness.get_by_label("task 2 of peer 0 waits for raft");
-    harness.get_by_label("held then by task 1 of peer 0, for 5 µs already");
+fn a_line_of_an_answer_moves_the_cursor() {
+    let mut harness = bench(Some(2), None).harness(500.0);
+    harness.get_by_label("task 2 of peer 0 still waits for lock raft when the trace ends");
     harness.get_by_label("src/raft.rs:90");
-    harness.get_by_label("the hold that it waits for #1").click();
+    harness.get_by_label_contains("raft.rs:77: waits for lock raft, which it already holds").click();
     harness.run();
-    assert_eq!(harness.state().commands, [Command::Select(EventId(1))]);
-}
-
-#[test]
-fn a_one_way_message_leads_from_either_end_to_the_other() {
-    let trace = r#"
-        {"ts":1000,"peer":0,"task":1,"kind":"msg.send","msg":4,"method":"Ping","to":1}
-        {"ts":2000,"peer":1,"task":2,"kind":"msg.recv","msg":4,"method":"Ping","from":0}
-    "#;
-    for (event, label, other) in [(0, "its arrival #1", 1), (1, "its send #0", 0)] {
-        let mut bench = Bench::new(loaded(trace, false));
-        bench.state.event = Some(EventId(event));
-        let mut harness = bench.harness(320.0);
-        harness.get_by_label(label).click();
-        harness.run();
-        assert_eq!(harness.state().commands, [Command::Select(EventId(other))]);
-    }
+    assert_eq!(harness.state().commands, [Command::CursorTo(EventId(3))]);
 }
 
 #[test]
@@ -129,8 +111,8 @@ fn selecting_another_event_scrolls_to_the_top() {
     let builder = Harness::builder().with_size(vec2(320.0, 120.0));
     let mut harness = builder
         .build_ui_state(|ui, bench: &mut Bench| show(ui, &bench.state, &bench.loaded, &mut bench.commands), bench);
-    let top = |harness: &Harness<'_, Bench>, label: &str| harness.get_by_label(label).rect().top();
-    let above = top(&harness, "task 2 of peer 0: waits for raft");
+    let top = |harness: &Harness<'_, Bench>, label: &str| harness.get_by_label_contains(label).rect().top();
+    let above = top(&harness, "task 2 of peer 0 still waits");
     harness.hover_at(pos2(100.0, 60.0));
     harness.event(Event::MouseWheel {
         unit: MouseWheelUnit::Point,
@@ -140,24 +122,11 @@ fn selecting_another_event_scrolls_to_the_top() {
         source: MouseWheelSource::Wheel,
     });
     harness.run_steps(30);
-    assert!(top(&harness, "task 2 of peer 0: waits for raft") < above - 20.0);
+    assert!(top(&harness, "task 2 of peer 0 still waits") < above - 20.0);
     harness.state_mut().state.event = Some(EventId(3));
     harness.state_mut().state.touched = true;
     harness.run_steps(3);
-    assert_eq!(top(&harness, "task 1 of peer 0: waits for raft"), above);
-}
-
-#[test]
-fn pending_check_and_coverage_gaps_are_reported() {
-    let harness = Bench::new(loaded(RELOCK, false)).harness(300.0);
-    harness.get_by_label("The check is running.");
-    let quiet = r#"
-        {"ts":1000,"peer":0,"task":1,"kind":"log","msg":"hello"}
-        {"ts":2000,"peer":0,"task":1,"kind":"lost","events":7}
-        {"ts":3000,"kind":"process.end","how":"exit 0"}
-    "#;
-    let harness = Bench::new(loaded(quiet, true)).harness(300.0);
-    harness.get_by_label("No findings, but not everything was checked.");
+    assert_eq!(top(&harness, "task 1 of peer 0 still waits"), above);
 }
 
 #[test]

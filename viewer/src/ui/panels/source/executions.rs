@@ -55,7 +55,7 @@ pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, list: &List, com
 
 fn heading(ui: &mut Ui, loaded: &Loaded, list: &List, commands: &mut Vec<Command>) {
     ui.allocate_ui_with_layout(vec2(ui.available_width(), HEADING), Layout::right_to_left(Align::Center), |ui| {
-        if button(ui, "Close list", "Close the list, and remove its marks from the timeline (Shift+Alt+E)") {
+        if button(ui, "Close list", "Close the list, and remove its marks from the timeline") {
             commands.push(Command::CloseExecutions);
         }
         let can_replay = list.request.needs_replay() && loaded.has_simulated_clock();
@@ -242,7 +242,7 @@ fn in_full(execution: &Execution, separator: &str) -> RichText {
     RichText::new(text).font(FontId::monospace(FONT))
 }
 
-/// Milliseconds to the microsecond, as in the table of events.
+/// Milliseconds to the microsecond, as in the log.
 fn time_of(ns: i64) -> String {
     format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
 }

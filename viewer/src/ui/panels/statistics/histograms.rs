@@ -8,6 +8,7 @@ use eframe::egui::{
     WidgetInfo, accesskit::Role, pos2, vec2,
 };
 
+use super::Topic;
 use crate::analysis::found::Found;
 use crate::analysis::statistics::{Bar, Contended, Histogram, Statistics};
 use crate::control::command::Command;
@@ -24,13 +25,19 @@ const AXIS: f32 = 13.0;
 /// The maximum bar width, in points.
 const WIDEST: f32 = 26.0;
 
-pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, statistics: &Statistics, commands: &mut Vec<Command>) {
+pub(super) fn show(
+    ui: &mut Ui,
+    topic: Topic,
+    state: &State,
+    loaded: &Loaded,
+    statistics: &Statistics,
+    commands: &mut Vec<Command>,
+) {
     ScrollArea::vertical().id_salt("statistics").auto_shrink(false).show(ui, |ui| {
-        let histograms = [
-            ("RPCs", "call", &statistics.calls),
-            ("Lock waits", "wait", &statistics.waits),
-            ("Lock holds", "hold", &statistics.holds),
-        ];
+        let histograms = match topic {
+            Topic::Calls => vec![("RPCs", "call", &statistics.calls)],
+            Topic::Locks => vec![("Lock waits", "wait", &statistics.waits), ("Lock holds", "hold", &statistics.holds)],
+        };
         let columns = ((ui.available_width() / WIDTH) as usize).clamp(1, histograms.len());
         ui.columns(columns, |columns| {
             for (number, (title, thing, histogram)) in histograms.into_iter().enumerate() {
@@ -41,7 +48,9 @@ pub(super) fn show(ui: &mut Ui, state: &State, loaded: &Loaded, statistics: &Sta
                 ui.add_space(6.0);
             }
         });
-        locks(ui, loaded, statistics, commands);
+        if topic == Topic::Locks {
+            locks(ui, loaded, statistics, commands);
+        }
         focus::follow(ui);
     });
 }

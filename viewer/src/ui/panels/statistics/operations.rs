@@ -1,5 +1,5 @@
-//! The table of calls, lock holds or lock waits. A click on a heading sorts it, and a click on a row shows that
-//! operation on the timeline.
+//! The table of calls, lock holds or lock waits. A click on a heading sorts it, and a double click on a row zooms
+//! the timeline to that operation.
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Color32, FontId, Id, Rect, Sense, Ui, WidgetInfo, accesskit::Role, pos2};
@@ -27,13 +27,14 @@ const BY_IMPORTANCE: [Column; 9] = [
     Column::Outcome,
     Column::Peer,
     Column::Callee,
-    Column::Task,
     Column::Start,
+    Column::Task,
     Column::Source,
     Column::Term,
 ];
-/// The columns from this index on get only the space that the names leave.
-const FIRST_OPTIONAL: usize = 6;
+/// The columns from this index on get only the space that the names leave. A call is known by its peers, and a hold or
+/// a wait by its task.
+const FIRST_OPTIONAL: (usize, usize) = (6, 7);
 
 /// A column with its position on the screen, in points.
 struct Placed {
@@ -55,9 +56,8 @@ impl Table<'_> {
     /// Takes the remaining space of `ui`. Returns the column whose heading was clicked.
     pub(super) fn show(&self, ui: &mut Ui, commands: &mut Vec<Command>) -> Option<Column> {
         let id = Id::unique("table of durations");
-        // Each new order starts at its first row.
         let version = id.with((self.listing, self.order)).value();
-        let rows = Rows::around(ui, id, self.durations.rows.len(), (version, 0));
+        let rows = Rows::around(ui, id, self.durations.rows.len(), (version, self.row_at_cursor()));
         self.loaded.run.facts(|facts| {
             let columns = self.place(rows.area);
             let clicked = self.heading(ui, id, rows.area.with_max_y(rows.area.top() + ROW), &columns);
@@ -68,6 +68,13 @@ impl Table<'_> {
         })
     }
 
+    /// The row to keep in view: in the order of time, the last that began up to the cursor, and otherwise the first.
+    fn row_at_cursor(&self) -> usize {
+        let is_in_time_order = self.order == Order { column: Column::Start, is_descending: false };
+        let Some(cursor) = self.state.cursor(self.loaded).filter(|_| is_in_time_order) else { return 0 };
+        self.durations.rows.partition_point(|row| row.begin <= cursor).saturating_sub(1)
+    }
+
     /// The width that shows a column's heading and its texts in full, in points.
     fn full_width(&self, column: Column) -> f32 {
         let heading = self.title(column).len() as f32 * LETTER + ARROW;
@@ -76,7 +83,8 @@ impl Table<'_> {
 
     /// Lays out the columns that fit in `area`, and that have any text.
     fn place(&self, area: Rect) -> Vec<Placed> {
-        let (main, optional) = BY_IMPORTANCE.split_at(FIRST_OPTIONAL);
+        let is_of_calls = matches!(self.listing, Listing::Calls | Listing::FailedCalls);
+        let (main, optional) = BY_IMPORTANCE.split_at(if is_of_calls { FIRST_OPTIONAL.0 } else { FIRST_OPTIONAL.1 });
         let has_text = |column: &&Column| self.durations.letters(**column) > 0;
         let mut room = area.width() - MARKS;
         let mut placed = Vec::new();
@@ -117,9 +125,9 @@ impl Table<'_> {
     fn title(&self, column: Column) -> &'static str {
         match (column, self.listing) {
             (Column::Duration, _) => "duration",
-            (Column::Name, Listing::Calls) => "call",
+            (Column::Name, Listing::Calls | Listing::FailedCalls) => "call",
             (Column::Name, _) => "lock",
-            (Column::Peer, Listing::Calls) => "from",
+            (Column::Peer, Listing::Calls | Listing::FailedCalls) => "from",
             (Column::Peer, _) => "peer",
             (Column::Callee, _) => "to",
             (Column::Task, Listing::Holds) => "held by",
@@ -180,6 +188,7 @@ impl Table<'_> {
         let mut is_shortened = columns.len() < with_text.count();
         for (placed, text) in columns.iter().zip(texts) {
             let color = match placed.column {
+                Column::Outcome if operation.failure.is_some() => ui.visuals().error_fg_color,
                 Column::Duration | Column::Outcome if operation.end.is_unfinished() => ui.visuals().warn_fg_color,
                 Column::Duration | Column::Name => palette.text_strong(),
                 Column::Term | Column::Start | Column::Source => palette.text_weak(),
@@ -187,8 +196,7 @@ impl Table<'_> {
             };
             is_shortened |= paint(ui, area, placed, text, color);
         }
-        // A click with Shift measures from the previous selection, as in the other lists.
-        if response.clicked() && !ui.input(|input| input.modifiers.shift) {
+        if response.double_clicked() {
             self.go_to(operation, commands);
         }
         if is_shortened {

@@ -7,7 +7,7 @@
 use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::Dense;
 
-use super::operations::search::{SearchResult, Violated, evaluate};
+use super::operations::search::{SearchResult, StateWords, Violated, evaluate};
 use super::operations::{Object, Operations, RealTime, words, wrong_read};
 use crate::detect::detector::{Detector, Explain, Need, Threshold, Thresholds};
 use crate::detect::gaps::{self, filtered, missing_parts};
@@ -153,7 +153,14 @@ fn report(facts: &Facts<'_>, object: &Object<'_>, violated: &Violated, with_hist
     let why = match &violated.states[..] {
         [] | [_, _, _, _, ..] => ", which no valid order of the operations allows".into(),
         [first, others @ ..] => {
-            let others = others.iter().map(|state| format!(" or {}", state.strip_prefix("held ").unwrap_or(state)));
+            let first = match first {
+                StateWords::Held(values) => format!("held {values}"),
+                StateWords::Been(state) => format!("been {state}"),
+            };
+            let others = others.iter().map(|state| match state {
+                StateWords::Held(values) => format!(" or {values}"),
+                StateWords::Been(state) => format!(" or been {state}"),
+            });
             format!(", which can only have {first}{} by then", others.collect::<String>())
         }
     };

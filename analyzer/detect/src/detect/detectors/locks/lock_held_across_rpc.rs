@@ -200,7 +200,9 @@ fn locks_unseen(facts: &Facts<'_>) -> Option<Gap> {
         let (sends, shows) = if one { ("sends", "records") } else { ("send", "record") };
         format!("{sends} requests but {shows} no lock events")
     })?;
-    Some(gap.advise("use the tracked locks"))
+    // Go has no tracked locks. Its own are recorded without edits.
+    let is_go = trace.sources().iter().any(|source| source.is_go());
+    Some(if is_go { gap } else { gap.advise("use the tracked locks") })
 }
 
 #[cfg(test)]

@@ -143,7 +143,7 @@ mod tests {
             {"ts":30,"task":1,"kind":"lock.wait","lock":"map","mode":"exclusive","src":"a.rs:2"}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-            info stuck-task: task 1 was still blocked when the program ended: it waits for lock `map`, held by task 2, which is not blocked
+            info stuck-task: task 1 was still blocked when the program ended: it waits for lock `map`, held by task 2, which is running, or blocked in untracked code
               a.rs:5 task 2 acquires lock `map`
               a.rs:2 task 1 waits for lock `map`
             clean self-deadlock

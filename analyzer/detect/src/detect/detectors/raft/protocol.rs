@@ -119,6 +119,19 @@ pub(crate) fn unordered(facts: &Facts<'_>, peers: Vec<PeerId>, [one, many]: Acti
     })
 }
 
+/// Whether the recorder finds the changes of state by itself, so that every process records the same kinds of them.
+pub(crate) fn is_state_derived(facts: &Facts<'_>) -> bool {
+    is_state_declared(facts) || facts.trace().sources().iter().all(|source| source.is_rewritten())
+}
+
+/// Whether every peer with a term has a declared state.
+pub(crate) fn is_state_declared(facts: &Facts<'_>) -> bool {
+    let trace = facts.trace();
+    // A client's process has no terms, and declares no state.
+    let mut with_terms = trace.base_scopes().iter().filter(|scope| scope.term.is_some()).peekable();
+    with_terms.peek().is_some() && with_terms.all(|it| trace.source(it.source).has_declared_state())
+}
+
 /// A gap for the peers of a program that never records `kind`, although another program does. Within one program, a
 /// peer may simply have had no occasion to record it, so it gets a gap only if its replies show that it had.
 fn unwritten(facts: &Facts<'_>, kind: Kind) -> Option<Gap> {
@@ -126,7 +139,7 @@ fn unwritten(facts: &Facts<'_>, kind: Kind) -> Option<Gap> {
     if !coverage.writes(kind) {
         return None;
     }
-    if trace.sources().len() < 2 || trace.sources().iter().all(|source| source.is_rewritten()) {
+    if trace.sources().len() < 2 || is_state_derived(facts) {
         let peers = had_reason(facts, kind);
         return gaps::of_peers(facts, peers, |one| gaps::never(facts, one, &format!("`{}`", kind.name())));
     }

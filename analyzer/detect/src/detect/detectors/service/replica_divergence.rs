@@ -73,6 +73,7 @@ fn report(facts: &Facts<'_>, divergence: &Divergence<'_>) -> Finding {
             finding
         }
     };
+    finding.indexes = vec![index];
     shared::witness_write(trace, &mut finding, index, write);
     for range in entries[0].ranges.iter().rev().filter(|range| **range < write.event).take(MAX_LOOPS) {
         let map = Step::of(trace.event(*range)).and_then(|step| step.get::<&str>("map")).unwrap_or_default();

@@ -189,6 +189,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
             let is_retried = request.deliveries.len() > 1;
             let fix = if is_retried { REPORT_MAYBE } else { "" };
             let mut finding = shared::error(returned, title, fix);
+            finding.indexes = vec![applied.index];
             request.submission(applied).inspect(|submission| {
                 shared::witness_submission(trace, &mut finding, submission);
                 witness_reply(trace, &mut finding, submission.delivery.reply);
@@ -203,6 +204,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
             let fix = "before replying, check that the applied entry has the term or the request id that was \
                 submitted; otherwise make the clerk retry";
             let mut finding = shared::error(replied.unwrap_or(returned), title, fix);
+            finding.indexes = vec![index];
             shared::witness_submission(trace, &mut finding, submission);
             finding.witness(applied.event, format!("{peer} applies another command at index {index}"));
             finding
@@ -210,6 +212,7 @@ fn report(facts: &Facts<'_>, request: &Request<'_>, case: &Case<'_, '_>) -> Find
         Case::Skipped(applied) => {
             let title = format!("{name} is acknowledged, but its entry {} is applied without its write", applied.index);
             let mut finding = shared::error(applied.event, title, "");
+            finding.indexes = vec![applied.index];
             request.submission(applied).inspect(|it| shared::witness_submission(trace, &mut finding, it));
             let text =
                 format!("{} applies entry {} and does not store the value", peer(trace, applied.event), applied.index);

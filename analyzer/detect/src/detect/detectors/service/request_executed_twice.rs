@@ -153,6 +153,7 @@ fn report(facts: &Facts<'_>, case: &Case<'_, '_>) -> Finding {
     if let [first, second, ..] = entries[..] {
         let link = if is_recorded { ", as" } else { "; the request is in" };
         finding.title += &format!("{link} entries {} and {}", first.index, second.index);
+        finding.indexes = vec![first.index, second.index];
         if trace.event(first.event).cluster() != trace.event(second.event).cluster() {
             finding.title += " of two groups";
             finding.fix = "transfer the duplicate table with the shard, and keep the higher sequence number of each \

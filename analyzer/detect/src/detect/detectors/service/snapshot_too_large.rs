@@ -95,6 +95,7 @@ fn never_taken(facts: &Facts<'_>, test: &OfTest<'_, '_>, failure: EventId) -> Op
     let name = peer(trace, last.event);
     let title = format!("{name} applies the entries up to index {} and never takes a snapshot", last.index);
     let mut finding = shared::error(last.event, title, "");
+    finding.indexes = vec![last.index];
     finding.witness(last.event, format!("{name} applies entry {}", last.index));
     if let Some(other) = snapshots.last().map(|step| step.event.id()) {
         finding.witness(other, format!("{} takes a snapshot", peer(trace, other)));

@@ -97,6 +97,7 @@ fn report(facts: &Facts<'_>, omission: &Omission<'_>) -> Finding {
     };
     let fix: String = fix;
     let mut finding = shared::error(omission.reset.or(omission.early).unwrap_or(omission.event), title, fix);
+    finding.indexes = vec![index];
     missing.iter().for_each(|(index, write)| shared::witness_write(trace, &mut finding, *index, write));
     match omission.early {
         Some(early) => {

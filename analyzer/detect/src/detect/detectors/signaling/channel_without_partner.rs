@@ -9,7 +9,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{ChannelId, EventId, TaskId};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use crate::describe::Words;
+use crate::describe::{Words, creates_channel};
 use crate::detect::chains::{self, class_if_hung, finish, kept_from_others, missed, shows_all};
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::gaps::{self, missing_parts};
@@ -228,12 +228,13 @@ fn evaluate(facts: &Facts<'_>, users: &Users, wait: &Wait) -> Option<(Finding, b
     let fix = shared_advice::for_nil_channel(facts, wait);
     let class = if all_are_blocked { class_if_hung(facts, stuck) } else { Class::Suspected };
     let mut finding = Finding::new(class, Nature::Violation, wait.begin, title, fix);
-    if let Some(made) = made.filter(|_| !is_context) {
+    if let Some(made) = made.filter(|made| !is_context && creates_channel(trace.event(*made))) {
         finding.witness(made, format!("{} creates channel `{name}`", words.author(made)));
     }
     if let Some(end) = partners.last_end {
         finding.witness(end, format!("{} ends", words.author(end)));
     }
+    chains::add_filling_send(facts, facts.wait_graph(), wait, &mut finding);
     finding.witness(wait.begin, words.waiting(facts, wait));
     finish(facts, &mut finding);
     finding.affects = vec![Object::Task(wait.task)];

@@ -28,7 +28,7 @@ pub const DETECTOR: Detector = Detector {
 Several tasks wait at the same line for a tracked variable to change, and `notify_one` (`Signal` in Go) wakes only \
 one. The condition stays true, but the others are never notified. Work queues are not reported, because the woken task \
 consumes the job. Also reported: tasks wait for different conditions on one condition variable or `Notify`, the \
-notification wakes one that only waits again, and the others hang.",
+notification wakes one that only waits again, and the others hang. That is a warning if all wait at one line.",
         why_it_matters: "\
 The other tasks stay blocked until an unrelated notification arrives, or forever. The bug is invisible with a single \
 waiter.",
@@ -72,12 +72,14 @@ fn wake_all(facts: &Facts<'_>, wait: &Wait) -> &'static str {
 }
 
 fn wrong_waiter(facts: &Facts<'_>, signal: &Misdirected) -> Finding {
-    let Misdirected { notify, wake, again, stranded } = signal;
+    let Misdirected { notify, wake, again, stranded, may_be_alike } = signal;
     let words = Words(facts.trace());
     let title = format!("{} forever: {}", words.waiting(facts, &stranded[0]), chains::misdirection(facts, signal));
     let all = wake_all(facts, &stranded[0]);
     let fix = format!("wake every waiter with `{all}`, or give each condition its own object to wait on");
-    let mut finding = Finding::new(Class::Happened, Nature::Violation, *notify, title, fix);
+    // The hang itself is proved, and has an error of its own.
+    let nature = if *may_be_alike { Nature::Habit } else { Nature::Violation };
+    let mut finding = Finding::new(Class::Happened, nature, *notify, title, fix);
     stranded.iter().take(MAX_WAITS_SHOWN).for_each(|wait| finding.witness(wait.begin, words.waiting(facts, wait)));
     finding.witness(*notify, format!("{} notifies one waiter", words.author(*notify)));
     finding.witness(*wake, format!("{} wakes", words.author(*wake)));

@@ -13,6 +13,7 @@ use crate::detect::chains::{class_if_hung, finish, is_idle, kept_from_others, mi
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::gaps;
 use crate::detect::gaps::missing_parts;
+use crate::detect::overdue;
 use crate::facts::sync::groups::{Change, Group};
 use crate::facts::{Facts, Root, Wait, WaitOn};
 use crate::finding::{Class, Finding, Nature, Object, Outcome};
@@ -58,7 +59,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         WaitOn::Group(group) => {
             let of_group = groups.get(&group)?;
             let missing = missing.entry(group).or_insert_with(|| Missing::of(facts, of_group));
-            let finding = report(facts, wait, missing);
+            let mut finding = report(facts, wait, missing);
+            overdue::add_rest_of_chain(facts, wait, &mut finding);
             let mut affected_by = missed(facts, &kept, wait);
             affected_by.extend(in_cycles.contains(&wait.task).then_some((Object::Task(wait.task), wait.begin)));
             Some(Finding { affected_by, ..finding })

@@ -315,7 +315,7 @@ mod tests {
             super::chains::chain(&facts, facts.wait_graph(), last),
             "waits for lock `8`, held by task 8, which waits for lock `7`, held by task 7, which waits for lock `6`, \
              held by task 6, which waits, through 4 more tasks, for task 2, which waits for lock `1`, held by task 1, \
-             which is not blocked"
+             which is running, or blocked in untracked code"
         );
     }
 
@@ -327,7 +327,7 @@ mod tests {
             {"ts":15,"task":2,"kind":"lock.wait","lock":"raft"}
             {"ts":99,"task":9,"kind":"process.end","how":"exit 1"}
 
-            info stuck-task: task 2 was still blocked when the program ended: it waits for lock `raft`, held by task 1, which is not blocked
+            info stuck-task: task 2 was still blocked when the program ended: it waits for lock `raft`, held by task 1, which is running, or blocked in untracked code
               lock.acquire task 1 acquires lock `raft`
               lock.wait task 2 waits for lock `raft`
             "#,
@@ -372,7 +372,7 @@ mod tests {
             {"ts":15,"task":2,"kind":"lock.wait","lock":"raft"}
 
             gap stuck-task: the trace is truncated; later events are unknown
-            gap stuck-task: a task waits where the trace is truncated and may yet continue: task 2 waits for lock `raft`, held by task 1, which is not blocked
+            gap stuck-task: a task waits where the trace is truncated and may yet continue: task 2 waits for lock `raft`, held by task 1, which is running, or blocked in untracked code
             "#,
         );
     }

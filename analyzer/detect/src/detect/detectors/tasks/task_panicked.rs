@@ -241,6 +241,21 @@ mod tests {
     }
 
     #[test]
+    fn a_task_does_not_inherit_the_panic_of_an_earlier_task_with_its_id() {
+        let first = panics(11, 1, "no entry 7", "raft.rs:44");
+        let trace = crate::testing::trace_from_jsonl(&format!(
+            r#"
+            {first}
+            {{"ts":12,"task":1,"kind":"task.end","how":"panic: no entry 7"}}
+            {{"ts":20,"task":1,"kind":"task.end","how":"panic: no entry 8"}}
+            "#
+        ));
+        let facts = crate::facts::Facts::new(&trace, &[]);
+        let logged: Vec<_> = facts.panics().iter().map(|panic| (panic.message, panic.said.is_some())).collect();
+        assert_eq!(logged, [("no entry 7", true), ("no entry 8", false)]);
+    }
+
+    #[test]
     fn a_panic_on_a_poisoned_lock_is_a_consequence() {
         let (first, second) = (panics(11, 1, "no entry 7", "raft.rs:44"), panics(21, 2, "PoisonError", "raft.rs:91"));
         check_ended(&format!(

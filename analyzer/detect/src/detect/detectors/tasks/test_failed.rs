@@ -9,15 +9,15 @@ use std::collections::{BTreeSet, VecDeque};
 use peerscope_format::filter::PANIC_TOPIC;
 use peerscope_format::vocabulary::Kind;
 use peerscope_import::go::GOROUTINE_TOPIC;
-use peerscope_trace::model::{Event, EventId, PeerId, TestId, Trace};
+use peerscope_trace::model::{Event, EventId, PeerId, TaskId, TestId, Trace};
 use peerscope_trace::text::duration;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::describe::Words;
 use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::gaps::{self, missing_parts};
-use crate::facts::trace::failures::{Failure, is_failed_assertion};
-use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS};
+use crate::facts::trace::failures::{Failure, checked_index, is_failed_assertion};
+use crate::facts::{Facts, Link, PeerState, PeerStates, STATE_KINDS, WaitOn};
 use crate::finding::{Class, Finding, Nature, Object, Outcome, TEST_FAILED, TestFailure, Witness};
 use crate::kinds::Check;
 
@@ -28,8 +28,9 @@ pub const DETECTOR: Detector = Detector {
     explain: Explain {
         what_it_is: "\
 The trace records that a test failed. If a finding lies on the path to the failure, the failure is listed as its \
-consequence. Otherwise the cause is unknown, and the finding shows that path, each peer's role, term, log end, commitIndex, lastApplied and connection at the moment of \
-the failure, and the last progress that the cluster made.",
+consequence. Otherwise the cause is unknown, and the finding shows that path and the last progress that the cluster made. \
+For Raft it adds counts: each peer's state, its elections with the reason for each refused vote, and the requests and \
+rejections on each link.",
         why_it_matters: "\
 A message such as \"failed to reach agreement\" appears seconds after the bug. The state of the cluster shows which step did not \
 happen: election, replication, commit or apply.",
@@ -67,26 +68,42 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let dumped: FxHashSet<_> = goroutines.map(run_of).collect();
     let unscoped = FxHashSet::from_iter(peers.get(&None).into_iter().flatten().copied());
     let mut recent = VecDeque::new();
+    let mut changed_unscoped = FxHashSet::default();
     let mut findings = Vec::new();
     for failure in facts.failures() {
         while let Some(change) = changes.next_if(|change| change.id() < failure.event) {
             states.update(change);
             if let Some(peer) = change.peer().filter(|peer| unscoped.contains(peer)) {
+                changed_unscoped.insert(peer);
                 recent.retain(|other| *other != peer);
                 recent.push_front(peer);
                 recent.truncate(MAX_UNSCOPED_PEERS);
             }
         }
-        let own = match peers.get(&trace.event(failure.event).test()) {
-            Some(own) => own.clone(),
+        let (own, left_out) = match peers.get(&trace.event(failure.event).test()) {
+            Some(own) => (own.clone(), 0),
             // Peers may name no test where only one runs.
-            None if trace.tests().len() == 1 => peers.get(&None).cloned().unwrap_or_default(),
-            None => Vec::from_iter(BTreeSet::from_iter(recent.iter().copied())),
+            None if trace.tests().len() == 1 => (peers.get(&None).cloned().unwrap_or_default(), 0),
+            None => {
+                (Vec::from_iter(BTreeSet::from_iter(recent.iter().copied())), changed_unscoped.len() - recent.len())
+            }
         };
         let cluster: Vec<_> = own.into_iter().map(|peer| (peer, states.get(peer))).collect();
-        findings.push(finding(facts, failure, &cluster, dumped.contains(&run_of(trace.event(failure.event)))));
+        let mut finding = finding(facts, failure, &cluster, dumped.contains(&run_of(trace.event(failure.event))));
+        mention_left_out(&mut finding, left_out);
+        findings.push(finding);
     }
     Outcome::new(findings, missing_parts(facts))
+}
+
+fn mention_left_out(finding: &mut Finding, peers: usize) {
+    let key_event = finding.key_event;
+    let failure = finding.witnesses.iter_mut().rfind(|witness| witness.event == key_event);
+    if let Some(failure) = failure.filter(|_| peers > 0) {
+        let all = MAX_UNSCOPED_PEERS + peers;
+        failure.text +=
+            &format!("; of {all} peers that name no test, only the {MAX_UNSCOPED_PEERS} that changed last are shown");
+    }
 }
 
 fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerState<'_>)], has_dump: bool) -> Finding {
@@ -97,8 +114,10 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
     let progress = last_progress(trace, cluster, failure.event);
     let fix = if has_dump { "run `peerscope stuck` on this file to see where its goroutines wait" } else { "" };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, failure.event, title, fix);
+    finding.indexes.extend(checked_index(trace.event(failure.event), failure.message));
     let check = failure.check(trace);
-    finding.failure = Some(TestFailure { message, check, spins: failure.cause == Some(crate::recorded::SPINS) });
+    let spins = failure.cause == Some(crate::recorded::SPINS);
+    finding.failure = Some(TestFailure { message, check, symptom: failure.symptom(), spins, counts: None });
     finding.witnesses.extend(progress);
     let active = || cluster.iter().filter_map(|(peer, state)| Some((*peer, *state, state.changed?)));
     // A test that stops all its peers before it reports the failure is cleaning up.
@@ -112,8 +131,12 @@ fn finding(facts: &Facts<'_>, failure: &Failure<'_>, cluster: &[(PeerId, &PeerSt
         finding.witness(changed, format!("{name}: {}", describe(facts, state, is_torn_down)));
     }
     let is_exit = trace.event(failure.event).kind() == Some(Kind::ProcessEnd);
-    match last_step_of_test(trace, failure.event) {
+    match last_step_of_test(trace, failure.event).or_else(|| last_step_of_main(trace, failure)) {
         Some(last) => {
+            // A wait on a condition is followed by the release of its lock, which has the line of the acquisition.
+            let waits = trace.event(last).task().and_then(|task| facts.wait_graph().of(task));
+            let on_condition = waits.map(|stuck| stuck.wait).filter(|wait| matches!(wait.on, WaitOn::Condition(_)));
+            let last = on_condition.map_or(last, |wait| wait.begin);
             finding.key_event = last;
             finding.witness(last, "the test's last recorded step");
         }
@@ -142,6 +165,17 @@ fn last_step_of_test(trace: &Trace, failure: EventId) -> Option<EventId> {
     let running =
         running.filter(|(begin, task)| task.end.is_none() && failure.test().is_none_or(|it| begin.test() == Some(it)));
     running.last()?.1.last
+}
+
+/// The last event of the main task, if a program without tests was stopped. The run's last event is often a ticker's.
+fn last_step_of_main(trace: &Trace, failure: &Failure<'_>) -> Option<EventId> {
+    if !failure.is_stop() || !failure.name.is_empty() {
+        return None;
+    }
+    let source = trace.event(failure.event).source();
+    let is_main = |task: &TaskId| trace.tasks().scope(*task) == source && trace.tasks().name(*task) == "main";
+    let main = trace.lifetime(trace.tasks().ids().find(is_main)?);
+    main.last.filter(|_| main.end.is_none())
 }
 
 /// `leader, term 2, log end 7, commit 5, applied 5, connected`, without what the trace never records.
@@ -220,6 +254,12 @@ mod tests {
         let outcome = super::run(&super::Facts::new(&trace, &[]), &Default::default());
         let names = Vec::from_iter(outcome.findings[39].peers.iter().map(|peer| trace.peers().name(*peer)));
         assert_eq!(names, Vec::from_iter((25..=40).map(|n| n.to_string())));
+        let last_step = |failure: usize| &outcome.findings[failure].witnesses.last().unwrap().text;
+        assert_eq!(last_step(15), "the test fails");
+        assert_eq!(
+            last_step(39),
+            "the test fails; of 40 peers that name no test, only the 16 that changed last are shown"
+        );
     }
 
     #[test]
@@ -266,6 +306,15 @@ mod tests {
         assert_eq!(witness.event.0, 2);
         assert_eq!(witness.text, "subtest `t/a` fails");
         assert!(!facts.failures()[0].is_before_abort(&trace));
+    }
+
+    #[test]
+    fn a_stopped_program_fails_at_the_last_step_of_its_main_task() {
+        let limit = r#""stopped_at":9,"stopped_why":"time-limit""#;
+        let events = "1 task.begin name=main; 1 cond.wait cond=c src=main:1; 2 sleep src=ticker:2";
+        let (trace, killed) = crate::testing::hangs::killed_run(limit, events);
+        let outcome = super::run(&super::Facts::new(&trace, &killed), &Default::default());
+        assert_eq!(trace.event(outcome.findings[0].key_event).src(), Some("main:1"));
     }
 
     #[test]

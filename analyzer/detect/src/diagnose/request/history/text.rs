@@ -2,10 +2,10 @@
 
 use peerscope_trace::model::{EventId, PeerId};
 
-use super::{Fate, History, Stored};
+use super::{Fate, History};
 use crate::describe::Words;
 use crate::diagnose::request::attempt::shorten;
-use crate::facts::{Facts, Link, canonical_role};
+use crate::facts::{EntryHistory, Facts, Link, canonical_role};
 use crate::finding::{Finding, Witness};
 use crate::kinds::{Fix, FixKind};
 use crate::nodes;
@@ -24,6 +24,7 @@ impl History {
         finding.witnesses.splice(..0, steps);
         finding.order_witnesses();
         finding.peers.extend([writer, reader]);
+        finding.indexes.extend(self.stored.as_ref().map(|stored| stored.entry.index));
 
         if let Some(fate) = self.fate {
             let clause = format!("; {}", self.clause(facts, fate, &value));
@@ -70,15 +71,15 @@ impl History {
     }
 }
 
-impl Stored {
+impl EntryHistory {
     /// Where the peer that made the entry has removed it.
     fn removal(&self) -> Option<EventId> {
-        self.copies.iter().find(|(peer, _)| *peer == self.entry.peer)?.1
+        self.copies().iter().find(|(peer, _)| *peer == self.entry.peer)?.1
     }
 
     fn steps(&self, facts: &Facts<'_>, value: &str) -> Vec<Witness> {
         let (words, entry, index) = (Words(facts.trace()), self.entry, self.entry.index);
-        let others = Vec::from_iter(self.copies.iter().map(|(peer, _)| *peer).filter(|peer| *peer != entry.peer));
+        let others = Vec::from_iter(self.copies().iter().map(|(peer, _)| *peer).filter(|peer| *peer != entry.peer));
         let reach = match &others[..] {
             [] => "no other peer appends it".into(),
             _ => format!("it reaches {}", words.peers(&others)),
@@ -88,7 +89,7 @@ impl Stored {
         let step = |event, what: String| Witness::new(event, format!("{} {what}", words.actor(event)));
         steps.extend(self.commit.map(|commit| step(commit, format!("commits entry {index}"))));
         steps.extend(self.rival_commit.map(|commit| step(commit, format!("commits another entry at index {index}"))));
-        for removal in self.copies.iter().filter_map(|(_, removal)| *removal) {
+        for removal in self.copies().iter().filter_map(|(_, removal)| *removal) {
             let verb = if facts.trace().event(removal).restored() { "restarts without" } else { "removes" };
             steps.push(step(removal, format!("{verb} entry {index}")));
         }

@@ -28,9 +28,9 @@ struct Collector<'t> {
 
 /// The reply to a request.
 #[derive(Clone, Copy)]
-struct Response {
-    replied: EventId,
-    returned: EventId,
+pub(crate) struct Response {
+    pub(crate) replied: EventId,
+    pub(crate) returned: EventId,
     /// The index that a one-way reply acknowledges.
     index: Option<u64>,
     /// Whether the reply may belong to an earlier request.
@@ -39,11 +39,23 @@ struct Response {
 
 /// A request as the transport shows it.
 #[derive(Clone, Copy)]
-struct Exchange {
-    to: PeerId,
-    sent: EventId,
-    received: Option<EventId>,
-    response: Option<Response>,
+pub(crate) struct Exchange {
+    pub(crate) to: PeerId,
+    pub(crate) sent: EventId,
+    pub(crate) received: Option<EventId>,
+    /// The reply that reached the sender.
+    pub(crate) response: Option<Response>,
+    /// The first reply, even if it was lost.
+    pub(crate) replied: Option<EventId>,
+}
+
+impl Exchange {
+    /// Treats a lost reply as if it had arrived at once.
+    pub(crate) fn with_lost_reply(self) -> Exchange {
+        let lost =
+            self.replied.map(|replied| Response { replied, returned: replied, index: None, is_ambiguous: false });
+        Exchange { response: self.response.or(lost), ..self }
+    }
 }
 
 pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
@@ -58,21 +70,16 @@ pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
             collector.stops.entry((peer, event.incarnation())).or_insert(event.id());
         }
     }
-    for rpc in facts.rpcs().all().filter(|rpc| !rpc.ambiguous) {
-        let (Some(sent), Some(to)) = (rpc.send, rpc.callee) else { continue };
-        let response = rpc.return_.filter(|_| rpc.outcome == Some("ok")).map(|returned| {
-            // The replies to a duplicated request may differ, and only the caller knows which one arrived.
-            let replied = if let [only] = rpc.replies { *only } else { returned };
-            Response { replied, returned, index: None, is_ambiguous: false }
-        });
-        collector.add(Exchange { to, sent, received: rpc.recvs.first().copied(), response });
-    }
-    one_way(trace).into_iter().for_each(|exchange| collector.add(exchange));
+    exchanges(facts).for_each(|exchange| collector.add(exchange));
     let mut rounds = collector.rounds;
     // If every call is still in its handler, as in a deadlock, no reply is missing.
     let all_pending = trace.count_of(&[Kind::RpcReply]) == 0 && !facts.wait_graph().cycles().is_empty();
-    let records_replies =
-        all_pending || trace.count_of(&[Kind::RpcReturn]) > 0 || trace.may_have_field(Kind::MsgRecv, "msg");
+    // `call!` records the return of each call that has one.
+    let is_by_content = trace.may_have_field(Kind::RpcSend, "digest");
+    let records_replies = all_pending
+        || is_by_content
+        || trace.count_of(&[Kind::RpcReturn]) > 0
+        || trace.may_have_field(Kind::MsgRecv, "msg");
     for (senders, incomplete) in
         [(&mut rounds.leaders, &mut rounds.incomplete_appends), (&mut rounds.candidates, &mut rounds.incomplete_votes)]
     {
@@ -86,6 +93,20 @@ pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
         incomplete.dedup();
     }
     rounds
+}
+
+/// Returns each RPC and each one-way request, with its reply.
+pub(crate) fn exchanges(facts: &Facts<'_>) -> impl Iterator<Item = Exchange> {
+    let calls = facts.rpcs().all().filter(|rpc| !rpc.ambiguous).filter_map(|rpc| {
+        let response = rpc.return_.filter(|_| rpc.outcome == Some("ok")).map(|returned| {
+            // The replies to a duplicated request may differ, and only the caller knows which one arrived.
+            let replied = if let [only] = rpc.replies { *only } else { returned };
+            Response { replied, returned, index: None, is_ambiguous: false }
+        });
+        let (received, replied) = (rpc.recvs.first().copied(), rpc.replies.first().copied());
+        Some(Exchange { to: rpc.callee?, sent: rpc.send?, received, response, replied })
+    });
+    calls.chain(one_way(facts.trace()))
 }
 
 /// Pairs each one-way reply with the latest request of its type that its sender received from its addressee.
@@ -123,9 +144,10 @@ fn one_way(trace: &Trace) -> Vec<Exchange> {
             let sent = if is_reply {
                 let Some((exchange, count)) = pending.get_mut(&(to, peer, request)) else { continue };
                 let (index, is_ambiguous) = (body.index.map(|index| index.0), std::mem::take(count) != 1);
+                exchanges[*exchange].replied.get_or_insert(id);
                 Message::Reply(*exchange, Response { replied: id, returned: id, index, is_ambiguous })
             } else {
-                exchanges.push(Exchange { to, sent: id, received: None, response: None });
+                exchanges.push(Exchange { to, sent: id, received: None, response: None, replied: None });
                 if body.prev_index.is_none() && !is_raft() {
                     continue;
                 }
@@ -147,7 +169,7 @@ fn one_way(trace: &Trace) -> Vec<Exchange> {
                     }
                 }
                 Some(Message::Unaddressed(sent)) => {
-                    exchanges.push(Exchange { to: peer, sent, received: Some(id), response: None });
+                    exchanges.push(Exchange { to: peer, sent, received: Some(id), response: None, replied: None });
                 }
                 None => {}
             }
@@ -188,7 +210,7 @@ impl Collector<'_> {
         &mut senders[sender].links[link]
     }
 
-    fn add(&mut self, Exchange { to, sent, received, response }: Exchange) {
+    fn add(&mut self, Exchange { to, sent, received, response, .. }: Exchange) {
         let trace = self.trace;
         let scope = trace.event(sent).head();
         let mut arguments = Arguments::default().with(trace.event(sent));

@@ -1,11 +1,10 @@
 //! Determines whether anything in a process can still run, for deadlock detection.
 //!
 //! A wait on a channel or a condition variable has no known blocker, because any task of the process could end it. Such
-//! a wait is hopeless only if no task is left that can run. The module also recognizes a process in which only periodic
-//! timer loops still run.
+//! a wait is hopeless only if no task is left that can run.
 
 use peerscope_format::vocabulary::{Body, Kind};
-use peerscope_trace::model::{Dense, EventId, TaskId, Trace};
+use peerscope_trace::model::{Dense, TaskId, Trace};
 use rustc_hash::FxHashSet;
 
 use super::{Moment, Root, WaitGraph, flag};
@@ -33,31 +32,6 @@ pub(super) fn awake(moment: &Moment<'_, '_>, graph: &WaitGraph) -> Vec<bool> {
     }
     moment.note_outside_wakers(&mut awake);
     awake
-}
-
-/// By process: an event since which every task that can run has completed several rounds of a timed loop.
-///
-/// The result is `None` if some task has not. A task in one long sleep, or in a read, may be a sender that has not sent
-/// yet.
-pub(super) fn only_tickers_since(moment: &Moment<'_, '_>, graph: &WaitGraph) -> Vec<Option<EventId>> {
-    const ROUNDS: usize = 3;
-    let trace = moment.facts.trace();
-    let all = moment.processes.iter().map(|process| process.census.as_ref().is_none_or(|census| census.untracked == 0));
-    let mut since: Vec<_> = all.map(|is_tracked| is_tracked.then_some(moment.now)).collect();
-    let mut pollers = None;
-    for task in trace.tasks().ids().filter(|task| moment.lives(*task)) {
-        let since = &mut since[trace.tasks().scope(task).index()];
-        let waits = graph.of(task).is_some_and(|stuck| stuck.root == Root::Standstill || !stuck.blockers.is_empty());
-        if since.is_some()
-            && (!waits || moment.schedule.active.contains(&task))
-            && !is_idle_worker(trace, task, &mut pollers)
-        {
-            let own = super::polls::back_from(trace, moment.now, task);
-            let mut rounds = own.filter(|event| matches!(event.kind(), Some(Kind::Sleep | Kind::TimerFire)));
-            *since = (*since).min(rounds.nth(ROUNDS - 1).map(|round| round.id()));
-        }
-    }
-    since
 }
 
 /// Whether the last poll of `task` did not return `Pending`.

@@ -55,9 +55,35 @@ pub(crate) fn queued_in(trace: &Trace, wait: &Wait) -> Option<(SourceId, u64)> {
 impl WaitGraph {
     /// Completes [`WaitGraph::causes`]; `waits` are sorted by task.
     pub(super) fn find_causes(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) {
+        let knots = std::mem::take(&mut self.causes.knots);
+        let is_hung = |task: TaskId| moment.facts.outlook(self, task) == Outlook::Hung;
+        let causes = self.causes_of(moment, waits, knots, is_hung);
+        // A select is described by the case that missed its signal.
+        for (wait, _) in &causes.missed {
+            if let Some(place) = self.place(wait.task).filter(|place| self.stuck[*place].blockers.is_empty()) {
+                self.stuck[place].wait = *wait;
+            }
+        }
+        self.causes = causes;
+    }
+
+    /// Completes [`WaitGraph::likely_causes`]; `waits` are sorted by task.
+    pub(super) fn find_likely_causes(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) {
+        let overdue = FxHashSet::from_iter(self.overdue.iter().flat_map(|it| it.waits()).map(|wait| wait.task));
+        if !overdue.is_empty() {
+            self.likely_causes = self.causes_of(moment, waits, Vec::new(), |task| overdue.contains(&task));
+        }
+    }
+
+    fn causes_of(
+        &self,
+        moment: &Moment<'_, '_>,
+        waits: &[Wait],
+        knots: Vec<Vec<Wait>>,
+        is_hung: impl Fn(TaskId) -> bool,
+    ) -> Causes {
         let (facts, objects) = (moment.facts, &moment.objects);
-        let mut causes = std::mem::take(&mut self.causes);
-        let is_hung = |task: TaskId| facts.outlook(self, task) == Outlook::Hung;
+        let mut causes = Causes { knots, ..Causes::default() };
         causes.stalled = moment.schedule.stalled.iter().map(|(_, wait)| wait.task).collect();
         causes.in_block_on = moment.schedule.in_block_on.iter().map(|(_, wait)| wait.task).collect();
         causes.knots.retain(|knot| knot.iter().any(|wait| is_hung(wait.task)));
@@ -138,12 +164,6 @@ impl WaitGraph {
         for wait in specific.chain(nested).chain(others).filter(|wait| is_hung(wait.task)) {
             causes.culprits.entry(facts.trace().tasks().scope(wait.task)).or_insert(wait.task);
         }
-        // A select is described by the case that missed its signal.
-        for (wait, _) in &causes.missed {
-            if let Some(place) = self.place(wait.task).filter(|place| self.stuck[*place].blockers.is_empty()) {
-                self.stuck[place].wait = *wait;
-            }
-        }
-        self.causes = causes;
+        causes
     }
 }

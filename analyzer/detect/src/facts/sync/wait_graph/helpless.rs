@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 
 use peerscope_trace::model::Dense;
 
-use super::partners::{Partners, is_settled, wants_work};
+use super::partners::{Partners, is_out_of_reach};
 use super::{Blocker, Moment, Root, Stuck, WaitGraph};
 use crate::facts::Wait;
 
@@ -33,28 +33,15 @@ impl WaitGraph {
     pub(super) fn find_helpless(&mut self, moment: &Moment<'_, '_>, waits: &[Wait]) -> (Vec<bool>, Vec<bool>) {
         let partners = Partners::new(moment, self, waits);
         let mut search = Search::new(moment, self, &partners);
-        // First assume that only a long wait's partners can end it. Then withdraw that assumption for every task
-        // outside a knot, which is a group of tasks that wait only for each other.
-        let (mut assumed, mut tickers) = (Vec::new(), None);
         let is_open = |stuck: &Stuck| stuck.root == Root::Standstill && !self.is_proven(stuck.wait.task);
         for (place, stuck) in self.stuck.iter().enumerate().filter(|(_, stuck)| is_open(stuck)) {
-            let mut may_get_input = || {
-                let tickers = tickers.get_or_insert_with(|| super::any_task::only_tickers_since(moment, self));
-                wants_work(moment, &stuck.wait) && tickers[search.helps[place][0]] < Some(stuck.wait.begin)
-            };
-            if !partners.of[place].is_empty() && is_settled(moment, &stuck.wait) && !may_get_input() {
-                assumed.push(place);
-            } else {
-                search.wait_for_any_task(place);
+            if !partners.of[place].is_empty() && is_out_of_reach(moment, &stuck.wait) {
+                continue;
             }
+            search.wait_for_any_task(place);
         }
         search.run(self);
-        let mut knots = partners.knots(moment, self, &search.helpless);
-        let mut is_in_knot = vec![false; self.stuck.len()];
-        knots.iter().flatten().for_each(|place| is_in_knot[*place] = true);
-        assumed.into_iter().filter(|place| !is_in_knot[*place]).for_each(|place| search.wait_for_any_task(place));
-        search.run(self);
-        knots.retain(|knot| knot.iter().all(|place| search.helpless[*place]));
+        let knots = partners.knots(moment, self, &search.helpless);
         self.causes.knots =
             knots.iter().map(|knot| knot.iter().map(|place| self.stuck[*place].wait).collect()).collect();
         (search.helpless, search.awake)

@@ -4,6 +4,7 @@
 //! The latter matters because a program may be killed after a value was sent and before its receiver woke up. That
 //! receiver looks blocked, but is not.
 
+use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use peerscope_format::vocabulary::{Body, ChanNew, Kind};
@@ -128,12 +129,43 @@ impl Objects {
         (!tasks.is_empty() && !given.is_external).then_some(tasks)
     }
 
-    pub(super) fn is_awaited(&self, on: WaitOn) -> bool {
-        self.first.contains_key(&on)
+    /// The tasks that seem to be members of a wait group and have not finished, in the order of their ids.
+    pub(super) fn members(&self, on: WaitOn) -> Vec<TaskId> {
+        let mut members = Vec::from_iter(self.given[&on].users[1].iter().flatten().copied());
+        members.sort();
+        members
     }
 
-    pub(super) fn last_use(&self, on: WaitOn) -> Option<EventId> {
-        self.given.get(&object(on))?.last_use
+    /// Whether a value has ever passed through the channel.
+    pub(super) fn has_had_value(&self, on: WaitOn) -> bool {
+        matches!(on, WaitOn::Channel { .. }) && self.given[&object(on)].last_use.is_some()
+    }
+
+    /// Orders the cases of a select, so that the one for which it really waits comes first.
+    pub(super) fn rank_of_case(&self, wait: &Wait) -> impl Ord + use<> {
+        let is_way_out = (wait.is_for_time(), self.is_external(wait.on));
+        let sends = matches!(wait.on, WaitOn::Channel { sends: true, .. });
+        // A channel for shutdown has had no value, and is older than one for a reply.
+        (is_way_out, !sends, !self.has_had_value(wait.on), Reverse(wait.on))
+    }
+
+    /// The send that has filled the buffer of the channel on which `wait` wants to send.
+    pub(super) fn filled_by(&self, wait: &Wait) -> Option<EventId> {
+        let WaitOn::Channel { sends: true, .. } = wait.on else { return None };
+        let given = &self.given[&object(wait.on)];
+        given.unread.back().copied().filter(|_| given.capacity > Some(0))
+    }
+
+    pub(super) fn is_external(&self, on: WaitOn) -> bool {
+        self.given.get(&object(on)).is_some_and(|given| given.is_external)
+    }
+
+    pub(super) fn is_pool(&self, on: WaitOn) -> bool {
+        self.given[&object(on)].is_pool
+    }
+
+    pub(super) fn is_awaited(&self, on: WaitOn) -> bool {
+        self.first.contains_key(&on)
     }
 
     pub(super) fn is_oneshot(&self, on: WaitOn) -> bool {
@@ -209,6 +241,19 @@ pub(crate) fn object_of(event: Event<'_>) -> Option<WaitOn> {
     }
 }
 
+/// The tasks that are spawned right after `add` has raised the count of a wait group. They are taken for its members.
+fn spawned_after(add: Event<'_>) -> impl Iterator<Item = Option<TaskId>> {
+    let trace = add.trace();
+    let after = std::iter::successors(trace.next_in_line(add.id()), |event| trace.next_in_line(*event));
+    let is_preparation = |event: &Event<'_>| event.kind().is_some_and(|kind| kind.introduces() || kind == Kind::Log);
+    after.map(|next| trace.event(next)).filter(move |next| !is_preparation(next)).map_while(move |next| {
+        match next.body() {
+            Body::TaskSpawn(spawn) => Some(trace.task_of(add, spawn.child?)),
+            _ => None,
+        }
+    })
+}
+
 /// A summary of a set of tasks, which can only tell whether the set contains a task other than a given one.
 #[derive(Default)]
 struct Tasks {
@@ -272,17 +317,7 @@ impl Given {
         match (event.body(), event.task()) {
             (Body::ChanNew(body), _) => self.is_oneshot = body.flavor == Some("oneshot"),
             (Body::GroupAdd(body), _) => {
-                // Its members are the tasks that are spawned right after the count was raised.
-                let trace = event.trace();
-                let after = std::iter::successors(trace.next_in_line(event.id()), |event| trace.next_in_line(*event));
-                self.users[1].extend(
-                    after
-                        .map_while(|next| match trace.event(next).body() {
-                            Body::TaskSpawn(spawn) => Some(trace.task_of(event, spawn.child?)),
-                            _ => None,
-                        })
-                        .take(usize::try_from(body.n.unwrap_or(1)).unwrap_or(0)),
-                );
+                self.users[1].extend(spawned_after(event).take(usize::try_from(body.n.unwrap_or(1)).unwrap_or(0)));
                 self.left[0] = self.left[0].saturating_add(body.n.unwrap_or(1));
             }
             (Body::GroupDone(body), task) => {

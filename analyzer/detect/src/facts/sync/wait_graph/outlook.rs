@@ -108,20 +108,20 @@ impl Moment<'_, '_> {
         trace.lifetime(wait.task).daemon || self.facts.sockets().is_idle(trace, wait, |on| self.objects.is_awaited(on))
     }
 
-    /// Whether `wait` has lasted long enough, or its process is so clearly stuck, that `doubt` can be dismissed.
+    /// Whether the trace refutes `doubt` about `wait`. The length of a wait alone never does, except for a reader.
     fn settles(&self, doubt: &Doubt, wait: &Wait, awake: &[bool]) -> bool {
-        let process = self.process(wait.task);
-        let is_asleep = !awake[self.facts.trace().tasks().scope(wait.task).index()];
+        let (trace, process) = (self.facts.trace(), self.process(wait.task));
+        let is_asleep = !awake[trace.tasks().scope(wait.task).index()];
+        // A simulation runs all pending callbacks before its clock reaches the limit of a test.
+        let has_run_callbacks = trace.is_simulated() && process.was_aborted;
         let is_refuted = match doubt {
             // A reader that may pass does so at once.
             Doubt::ReadersMayPass => true,
             Doubt::SetsTimer(_) | Doubt::TimesOut(_) => false,
             Doubt::EventsLost => process.final_census().is_some(),
-            // The code that might have helped has had the whole run to do so.
-            Doubt::Handoff | Doubt::MayCallBack if process.was_aborted => true,
-            _ => is_asleep && (!process.expects_callbacks || process.was_aborted),
+            _ => is_asleep && (!process.expects_callbacks || has_run_callbacks),
         };
-        process.is_frozen() || self.is_long_ago(wait.begin) && (is_refuted || process.was_given_up)
+        process.is_frozen() || self.is_long_ago(wait.begin) && is_refuted
     }
 
     fn has_outlived_its_test(&self, wait: &Wait) -> bool {

@@ -1,11 +1,11 @@
 //! Finds groups of tasks that block each other through channels, condition variables or semaphores.
 //!
 //! A trace does not show which tasks own the other end of a channel. It shows only which tasks have used it, and these
-//! are the *partners* of a wait. A *knot* is a cycle of waits through partners. Once all its waits have lasted long, a
-//! knot counts as a hang, even while unrelated tasks are still running.
+//! are the *partners* of a wait. A *knot* is a cycle of waits through partners. It proves nothing, because a task that
+//! has not used the channel yet may still do so. But if its tasks are hung, it shows where the hang began.
 
 use peerscope_format::vocabulary::{Body, Kind};
-use peerscope_trace::model::EventId;
+use peerscope_trace::model::{Event, EventId};
 use rustc_hash::FxHashMap;
 
 use super::cycles::knots;
@@ -85,32 +85,47 @@ impl Partners {
 
 /// Whether `wait` is for new input, which may come from many tasks, rather than for the reply to an unread or lost
 /// request.
-pub(super) fn wants_work(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
+fn wants_work(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
     matches!(wait.on, WaitOn::Channel { sends: false, .. } | WaitOn::Condition(_))
         && unread_request(moment, wait).is_none()
         && !is_lost(moment, wait)
 }
 
-/// Whether the task has been in `wait` long enough to rule out partners that the trace has not shown.
-pub(super) fn is_settled(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
-    let last = back_from(moment.facts.trace(), moment.now, wait.task).next().map_or(wait.begin, |event| event.id());
-    let is_quiet =
-        moment.is_long_ago(last) && moment.objects.last_use(wait.on).is_none_or(|used| moment.is_long_ago(used));
-    is_quiet || moment.process(wait.task).has_exited && is_unshared(moment, wait)
+/// Whether no other task can end `wait`, although some can run: it is a send on a channel that was never shared.
+pub(super) fn is_out_of_reach(moment: &Moment<'_, '_>, wait: &Wait) -> bool {
+    let is_settled = moment.is_long_ago(wait.begin) || moment.process(wait.task).has_exited;
+    is_settled && is_unshared(moment, wait)
 }
 
 /// The last thing that the task did before it began to receive, if that was a send: a request for which it expects a
 /// reply.
 pub(super) fn request(moment: &Moment<'_, '_>, wait: &Wait) -> Option<(WaitOn, EventId)> {
-    let WaitOn::Channel { sends: false, .. } = wait.on else { return None };
-    let mut before = back_from(moment.facts.trace(), wait.begin, wait.task).skip(1).take(CONTEXT);
-    let sent = before.find(|event| !matches!(event.kind(), Some(Kind::ChanNew | Kind::Log | Kind::TaskWake)))?;
+    let sent = steps_before(moment, wait).next()?;
     match (sent.body(), object_of(sent)?) {
         (Body::ChanSent(_), WaitOn::Channel { channel, .. }) => {
             Some((WaitOn::Channel { channel, sends: true }, sent.id()))
         }
         _ => None,
     }
+}
+
+/// What the task did before it began to receive, the latest step first. There is none for any other wait.
+pub(super) fn steps_before<'t>(moment: &Moment<'_, 't>, wait: &Wait) -> impl Iterator<Item = Event<'t>> + use<'t> {
+    let searched = if matches!(wait.on, WaitOn::Channel { sends: false, .. }) { CONTEXT } else { 0 };
+    let before = back_from(moment.facts.trace(), wait.begin, wait.task).skip(1).take(searched);
+    before.filter(|event| !prepares_wait(*event) && !event.is_of_search())
+}
+
+/// Whether a task can record `event` between a request and the wait for its reply.
+fn prepares_wait(event: Event<'_>) -> bool {
+    use Kind::{
+        ChanNew, ChanRecv, LockAcquire, LockRelease, Log, SpanEnter, SpanExit, TaskPend, TaskPoll, TaskWake, TimerSet,
+    };
+    let is_other_case = event.kind() == Some(ChanRecv);
+    let is_scheduling = matches!(event.kind(), Some(TaskPend | TaskPoll | TaskWake));
+    is_other_case
+        || is_scheduling
+        || matches!(event.kind(), Some(ChanNew | LockAcquire | LockRelease | Log | SpanEnter | SpanExit | TimerSet))
 }
 
 /// If `wait` expects the reply to a request that is still queued, returns that queue. Only its receivers can reply.

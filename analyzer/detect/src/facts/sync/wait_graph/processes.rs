@@ -13,6 +13,7 @@ use peerscope_trace::read::ProblemKind;
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Moment;
+use crate::facts::sync::waits::is_nil_channel;
 use crate::facts::{Facts, Wait, WaitOn};
 
 /// A wait that has lasted this long is not merely about to end. Duration alone never proves a hang, but it can dismiss
@@ -117,7 +118,15 @@ impl Moment<'_, '_> {
     /// instead.
     pub(super) fn is_proven(&self, wait: &Wait) -> bool {
         let is_for_any_task = !matches!(wait.on, WaitOn::Lock(_) | WaitOn::Join(_) | WaitOn::Rpc(_));
-        is_for_any_task && wait.end.is_none() && self.process(wait.task).proven.contains(&wait.task)
+        let is_shown = || self.process(wait.task).proven.contains(&wait.task) || self.is_send_on_nil(wait);
+        is_for_any_task && wait.end.is_none() && is_shown()
+    }
+
+    /// Whether `wait` is a send on Go's nil channel, outside a select. A receive may be an intended `select {}`.
+    fn is_send_on_nil(&self, wait: &Wait) -> bool {
+        let WaitOn::Channel { channel, sends: true } = wait.on else { return false };
+        let begin = self.facts.trace().event(wait.begin);
+        is_nil_channel(begin, channel) && begin.field::<Id<'_>>("select").is_none()
     }
 
     /// Whether the process lived for at least [`LONG_NS`] after `event`.

@@ -199,7 +199,7 @@ fn last_poll<'t>(moment: &Moment<'_, 't>, task: TaskId) -> Option<Poll<'t>> {
 }
 
 /// When a sleep or timer expires.
-fn deadline(moment: &Moment<'_, '_>, wait: &Wait) -> Option<u64> {
+pub(super) fn deadline(moment: &Moment<'_, '_>, wait: &Wait) -> Option<u64> {
     let begin = moment.facts.trace().event(wait.begin);
     let after = match begin.body() {
         Body::Sleep(body) => body.duration,

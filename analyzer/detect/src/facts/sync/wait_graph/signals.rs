@@ -23,6 +23,8 @@ pub(crate) struct Misdirected {
     pub(crate) again: EventId,
     /// The hung waits that the notification passed over.
     pub(crate) stranded: Vec<Wait>,
+    /// Whether all wait at one line. The woken task may then have done the job, so the notification may be right.
+    pub(crate) may_be_alike: bool,
 }
 
 /// Examines the hung waits on one object. `is_only_hang`: all other hung tasks just wait for tasks to end.
@@ -53,11 +55,11 @@ pub(super) fn misdirected(moment: &Moment<'_, '_>, queue: &[Wait], is_only_hang:
     let stranded: Vec<_> = queue.iter().copied().filter(|wait| wait.begin < notify && wait.task != woken).collect();
     // Tasks that wait at the same line may be interchangeable workers. The woken one may then have done the job, or
     // lost it to a third.
+    let differ = stranded.iter().any(|wait| trace.event(wait.begin).src() != again.src());
     let is_expected =
         |wait: &Wait| wait.begin < notify || [Some(woken), trace.event(notify).task()].contains(&Some(wait.task));
-    let differ = stranded.iter().any(|wait| trace.event(wait.begin).src() != again.src());
-    let is_evident = differ || checks == 1 && is_only_hang && queue.iter().all(is_expected);
-    (!stranded.is_empty() && is_evident).then_some(Misdirected { notify, wake, again: again.id(), stranded })
+    let is_likely = !stranded.is_empty() && checks == 1 && is_only_hang && queue.iter().all(is_expected);
+    (differ || is_likely).then_some(Misdirected { notify, wake, again: again.id(), stranded, may_be_alike: !differ })
 }
 
 /// Whether the hung receive `wait` needed the signal that `send` dropped.

@@ -39,7 +39,7 @@ impl Moment<'_, '_> {
         if wait.on == WaitOn::Poll {
             return false;
         }
-        matches!(wait.on, WaitOn::Sleep { .. } | WaitOn::Timer(_))
+        wait.is_for_time()
             || self.records_timeout(wait)
             || begin.src().zip(begin.kind()).is_some_and(|place| self.limited.contains(&place))
     }

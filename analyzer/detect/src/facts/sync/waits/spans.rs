@@ -99,6 +99,15 @@ impl Spans {
         unended.map(|(place, _)| place).filter(|place| self.lost.of(*place, EventId(0)).is_none())
     }
 
+    /// The indexes of the waits that have ended after at least `ns`.
+    pub(super) fn finished_after(&self, trace: &Trace, ns: u64) -> impl Iterator<Item = usize> {
+        self.rows.scan([BEGIN, END]).enumerate().filter_map(move |(place, [begin, end])| {
+            let begin = EventId(begin as u32);
+            let lasted = trace.ts(at(begin, end)?).saturating_sub(trace.ts(begin));
+            (lasted >= ns).then_some(place)
+        })
+    }
+
     /// The indexes of the waits for locks.
     pub(super) fn on_locks(&self) -> impl Iterator<Item = usize> {
         let all = self.rows.scan([ON]).enumerate();

@@ -56,7 +56,8 @@ fn a_failure_without_a_proven_link_is_not_called_a_consequence() {
 fn the_message_of_a_failed_test_appears_once() {
     let (text, _) = digest(&check(DOUBLE_VOTE), "test-failed", "", 30);
     assert_eq!(text.matches("the file is missing").count(), 1, "{text}");
-    assert!(text.contains("with no proven link to this: double-vote at a.go:2"), "{text}");
+    assert!(text.starts_with("  first double-vote at a.go:2: "), "{text}");
+    assert!(text.contains("with no proven link to it, test-failed at a_test.go:9: "), "{text}");
 }
 
 #[test]

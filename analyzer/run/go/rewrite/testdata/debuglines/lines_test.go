@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -105,4 +106,18 @@ func TestUnguarded(t *testing.T) {
 	time.Sleep(time.Millisecond)
 	Debug(dVote, "%v %v %v", shared, journal(shared.Entries), votes)
 	<-done
+}
+
+func dlogf(about, format string, a ...interface{}) {}
+
+func TestPrints(t *testing.T) {
+	fmt.Printf("two\n\nlines\n")
+	for i := 0; i < 2; i++ {
+		fmt.Print(i, " ")
+	}
+	fmt.Println("joined")
+	fmt.Fprintln(os.Stderr, "\x1b[31mred\x1b[0m")
+	fmt.Fprintln(&strings.Builder{}, "data")
+	log.New(os.Stderr, "[w3]", log.LstdFlags).Print("works")
+	dlogf("VOTE", "silent")
 }

@@ -1,7 +1,24 @@
 // Makes stack dumps look as they do without Peerscope. Leak checkers such as goleak select goroutines by their top
-// function and their creator.
+// function and their creator. Also gives the recorder the stacks of blocked goroutines.
 
 package runtime
+
+import "unsafe"
+
+// PeerscopeCallersOf is Callers for a goroutine that is not running. It returns 0 unless that has this profiler label,
+// because a descriptor is reused. With one processor, nothing can move the stack meanwhile.
+func PeerscopeCallersOf(descriptor uintptr, label unsafe.Pointer, addresses []uintptr) (count int) {
+	gp := guintptr(descriptor).ptr()
+	systemstack(func() {
+		if gp == nil || gp.labels != label {
+			return
+		}
+		if status := readgstatus(gp); status == _Gwaiting || status == _Grunnable {
+			count = gcallers(gp, 0, addresses)
+		}
+	})
+	return count
+}
 
 // PeerscopeBeforeGo gives the function of the goroutine that the caller is about to start through the recorder, and
 // the return address of the go statement.

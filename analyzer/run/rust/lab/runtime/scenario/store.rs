@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use super::cluster::Cluster;
 use super::delays::Draws;
 use super::driver::{self, Driver, RECOVERY_TIME, Workload};
+use super::service::Failure;
 use super::steps::{Plan, Step};
 
 const CLERK_COUNT: usize = 3;
@@ -112,7 +113,7 @@ impl Clerks {
         let own = Arc::clone(&work);
         let thread = thread::Builder::new().name(format!("clerk {id}")).spawn(move || {
             if catch_unwind(AssertUnwindSafe(|| operate(&mut *clerk, id, draws, &own))).is_err() {
-                shared.lock().failure.get_or_insert("a clerk's thread panicked".into());
+                shared.lock().failure.get_or_insert(Failure::new("clerk-panicked", "a clerk's thread panicked".into()));
             }
         });
         self.workers.push(Worker { work, thread: thread.expect("cannot start a thread") });
@@ -137,7 +138,7 @@ impl<C: Store + ?Sized> Workload<C> for Clerks {
 
     /// Expects every operation to return. A new clerk keeps working meanwhile, because a server may learn of a lost
     /// entry only when a different one is applied at its index.
-    fn finish(&mut self, driver: &mut Driver<'_, C>) -> Result<(), String> {
+    fn finish(&mut self, driver: &mut Driver<'_, C>) -> Result<(), Failure> {
         self.workers.iter().for_each(|worker| worker.assign(0, 1));
         let (last, begin) = (self.workers.len(), Instant::now());
         self.add(driver);
@@ -149,9 +150,8 @@ impl<C: Store + ?Sized> Workload<C> for Clerks {
             if driver.has_failed() {
                 break;
             } else if begin.elapsed() >= RECOVERY_TIME {
-                return Err(format!(
-                    "an operation of clerk {id} has not returned {RECOVERY_TIME:?} after the last fault"
-                ));
+                let why = format!("an operation of clerk {id} has not returned {RECOVERY_TIME:?} after the last fault");
+                return Err(Failure::new("no-progress", why));
             }
             self.workers[last].assign(1, 1);
             thread::sleep(POLL_TIME);

@@ -31,43 +31,42 @@ pub(crate) struct Violated {
     pub(crate) fitted: usize,
     /// The operations that contradict each other.
     pub(crate) core: Vec<usize>,
-    /// The states that the object could have had when the operation returned, such as `held 4`.
-    pub(crate) states: Vec<String>,
+    /// The states that the object could have had when the operation returned.
+    pub(crate) states: Vec<StateWords>,
+}
+
+/// What an object can have done.
+pub(crate) enum StateWords {
+    /// It has held these values.
+    Held(String),
+    /// It has been like this, such as `empty`.
+    Been(&'static str),
 }
 
 /// Searches for a valid order of all operations on the object.
 pub(crate) fn evaluate(object: &Object<'_>, time: &RealTime<'_>, budget: &mut Budget) -> SearchResult {
     match object.sort {
         Sort::Register => search(&Register { initial: None }, object, time, budget, register, |state: &Content| {
-            format!("held {}", shown(state.as_deref()))
+            StateWords::Held(shown(state.as_deref()))
         }),
         Sort::KeyValue => {
             let store = KeyValue { keys: object.keys.len().max(1) };
             let place = |key: &str| object.keys.binary_search_by(|other| other.as_str().cmp(key)).unwrap_or(0);
             let describe = |state: &Vec<Text>| {
                 let texts = state.iter().map(|text| shown(Some(&text.to_string())));
-                format!("held {}", texts.collect::<Vec<_>>().join(", "))
+                StateWords::Held(texts.collect::<Vec<_>>().join(", "))
             };
             search(&store, object, time, budget, |operation| key_value(operation, &place), describe)
         }
-        Sort::Lock => {
-            search(
-                &Lock,
-                object,
-                time,
-                budget,
-                lock,
-                |is_held| {
-                    if *is_held { "been held".into() } else { "been free".into() }
-                },
-            )
-        }
+        Sort::Lock => search(&Lock, object, time, budget, lock, |is_held| {
+            StateWords::Been(if *is_held { "held" } else { "free" })
+        }),
         Sort::Queue => search(&Queue::new(), object, time, budget, queue, |state: &Vec<Content>| {
             let first: Vec<_> = state.iter().take(3).map(|value| shown(value.as_deref())).collect();
             match state.len() {
-                0 => "been empty".into(),
-                1..=3 => format!("held {}", first.join(", ")),
-                _ => format!("held {} and {} more", first.join(", "), state.len() - 3),
+                0 => StateWords::Been("empty"),
+                1..=3 => StateWords::Held(first.join(", ")),
+                _ => StateWords::Held(format!("{} and {} more", first.join(", "), state.len() - 3)),
             }
         }),
     }
@@ -79,7 +78,7 @@ fn search<M: Model>(
     time: &RealTime<'_>,
     budget: &mut Budget,
     read: impl Fn(&Operation<'_>) -> Option<Option<M::Operation>>,
-    describe: impl Fn(&M::State) -> String,
+    describe: impl Fn(&M::State) -> StateWords,
 ) -> SearchResult {
     let mut places = Vec::new();
     let mut history = Vec::new();

@@ -124,6 +124,7 @@ fn report(
     let has = instead.as_ref().map_or_else(String::new, |instead| format!(": it has {}", name(instead)));
     let title = format!("{leader} leads term {} without {what}, which {committer} committed{before}{has}", claim.term);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, claim.event, title, "");
+    finding.indexes = vec![committed.at.index];
     for entry in entry.iter().chain(&instead) {
         finding.witness(entry.event, writing(words, entry));
     }

@@ -64,7 +64,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     let mut quorums = Quorums::new(facts, |facts, peer| {
         let is_readable = facts.ballots().unreadable().binary_search(&peer).is_err();
-        facts.accounts().since(peer).filter(|_| is_readable && facts.coverage().peer(peer).writes(Kind::Vote))
+        let records_votes = facts.accounts().is_declared(peer) || facts.coverage().peer(peer).writes(Kind::Vote);
+        if is_readable && records_votes { facts.accounts().since(peer) } else { None }
     });
     let (mut found, mut grants) = (Vec::new(), None);
     let (mut lonely, mut unsure) = (Vec::new(), Vec::new());
@@ -100,7 +101,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     });
     outcome.gaps.extend(unknown.map(|gap| gap.ask_to_record("record `members` in `peer.start`, or record `config`")));
     outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {
-        format!("{}, but some voters do not record their votes", if one { "leads" } else { "lead" })
+        format!("{}, but the trace may lack some votes", if one { "leads" } else { "lead" })
     }));
     outcome
 }
@@ -112,6 +113,14 @@ fn grants_by_candidacy(facts: &Facts<'_>) -> BTreeMap<(PeerId, Term), Vec<(PeerI
         let reply = rpc.return_.filter(|reply| facts.trace().event(*reply).field("granted") == Some(true));
         if let (Some(candidacy), Some(grant)) = (rpc.caller.zip(rpc.msg_term), rpc.callee.zip(reply)) {
             grants.entry(candidacy).or_default().push(grant);
+        }
+    }
+    let trace = facts.trace();
+    for reply in trace.events_with_field(&[Kind::MsgRecv], "granted").filter(|it| it.field("granted") == Some(true)) {
+        let named = reply.field("from").and_then(|from| trace.peer_of(reply, from));
+        let sender = named.or_else(|| trace.event(trace.pairs().send_of(reply.id())?).peer());
+        if let (Some(candidacy), Some(voter)) = (reply.peer().zip(reply.field("msg_term")), sender) {
+            grants.entry(candidacy).or_default().push((voter, reply.id()));
         }
     }
     grants
@@ -230,6 +239,14 @@ mod tests {
     }
 
     #[test]
+    fn so_does_one_that_was_granted_by_a_one_way_message() {
+        let message = r#"{"ts":51,"peer":3,"term":2,"kind":"msg.send","msg":1,"to":0,"msg_term":1,"granted":true}
+            {"ts":52,"peer":0,"term":1,"kind":"msg.recv","msg":1,"from":3,"msg_term":1,"granted":true}"#;
+        let events = votes(1).replace(r#"{"ts":60,"#, &format!("{message}\n{}", r#"{"ts":60,"#));
+        check(&format!("{}{events}\n{END}\n\nclean leader-without-majority", five()));
+    }
+
+    #[test]
     fn three_of_five_votes_are_a_majority() {
         check(&format!("{}{}\n{END}\n\nclean leader-without-majority", five(), votes(2)));
     }
@@ -241,7 +258,7 @@ mod tests {
             votes(1).replace(r#""peer":2,"term":2,"kind":"vote","for":4"#, r#""peer":2,"term":2,"kind":"term""#);
         let unrecorded =
             unrecorded.replace(r#""peer":3,"term":2,"kind":"vote","for":4"#, r#""peer":3,"term":2,"kind":"term""#);
-        let verdict = "gap leader-without-majority: peer 0 leads, but some voters do not record their votes (0)";
+        let verdict = "gap leader-without-majority: peer 0 leads, but the trace may lack some votes (0)";
         check(&format!("{}{unrecorded}\n{END}\n\n{verdict}", five()));
     }
 
@@ -257,7 +274,7 @@ mod tests {
             {"ts":4,"peer":2,"term":8,"kind":"vote","for":2}
 
             gap leader-without-majority: recording began after peer 0 started; earlier events are unknown (0)
-            gap leader-without-majority: peer 0 leads, but some voters do not record their votes (0)
+            gap leader-without-majority: peer 0 leads, but the trace may lack some votes (0)
             "#,
         );
     }

@@ -339,7 +339,7 @@ fn uses_unseen(facts: &Facts<'_>) -> Option<Gap> {
     let trace = facts.trace();
     let uses = trace.events_of(&[Kind::ReplyUsed]);
     let instrumented: FxHashSet<SourceId> = uses.map(|event| event.source()).collect();
-    if !instrumented.is_empty() && trace.sources().iter().all(|source| source.is_rewritten()) {
+    if !instrumented.is_empty() && protocol::is_state_derived(facts) {
         return None;
     }
     let mut answered = vec![false; trace.peers().len()];
@@ -385,9 +385,11 @@ fn uses_unnamed(facts: &Facts<'_>) -> Option<Gap> {
 fn answers_by_message(facts: &Facts<'_>, termless: Vec<PeerId>) -> Vec<Gap> {
     // As in `uses_unseen`, this is decided per program, not per peer.
     let uses = facts.trace().events_with_field(&[Kind::ReplyUsed], "msg");
-    let recording = protocol::living_in(facts, &uses.map(|event| event.source()).collect());
+    let files: FxHashSet<_> = uses.map(|event| event.source()).collect();
+    let recording = protocol::living_in(facts, &files);
+    let all_record = !files.is_empty() && protocol::is_state_derived(facts);
     let unused = facts.trace().peers().ids().filter(|peer| {
-        let records_uses = recording[peer.index()];
+        let records_uses = all_record || recording[peer.index()];
         facts.coverage().peer(*peer).writes(Kind::MsgRecv) && !records_uses && !gaps::is_silent(facts, *peer)
     });
     let termless = gaps::of_peers(facts, termless, |one| {
@@ -396,6 +398,8 @@ fn answers_by_message(facts: &Facts<'_>, termless: Vec<PeerId>) -> Vec<Gap> {
     let unused = gaps::of_peers(facts, unused.collect(), |one| {
         format!("{} messages and {}", if one { "receives" } else { "receive" }, gaps::never(facts, one, "`reply.used`"))
     });
+    let advice = "call `received!` in the task that acts on the message";
+    let unused = if protocol::is_state_declared(facts) { unused.map(|gap| gap.advise(advice)) } else { unused };
     termless.into_iter().chain(unused.map(|gap| gap.about(GapKind::ReplyUses))).collect()
 }
 

@@ -223,6 +223,7 @@ fn report(facts: &Facts<'_>, ballot: &Ballot, own: &Entry, (last_term, last_inde
     let title =
         format!("{voter}, which has {}, votes in term {} for {candidate}, whose log {ends}", name(own), ballot.term);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, ballot.event, title, "");
+    finding.indexes = vec![own.index, last_index];
     finding.witness(own.event, writing(words, own));
     finding.witness(claimed, format!("{candidate} starts an election in term {}: its log {ends}", ballot.term));
     finding.witness(ballot.event, describe::raft::change_text(trace, ballot.event));

@@ -120,7 +120,10 @@ fn would_be_recorded(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>, app
     let by_others = applied.range(backlog.applied + 1..=backlog.committed).next().is_some();
     let skips_none = applied.last().is_some_and(|last| *last <= applied.len() as u64);
     let pending = backlog.committed - backlog.applied;
-    let is_command = by_others || failed && skips_none || (failed || skips_none) && pending > 2;
+    let signs = [failed, skips_none, pending > 2].into_iter().filter(|sign| *sign).count();
+    let is_probably_command = by_others || signs >= 2;
+    let is_declared = facts.trace().source(facts.trace().event(backlog.since).source()).has_declared_state();
+    let is_command = is_probably_command || is_declared && continues_its_term(facts, peer, backlog);
     is_instrumented
         && is_command
         && stalls::came_by_log(
@@ -130,6 +133,12 @@ fn would_be_recorded(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>, app
             backlog.committed,
         )
         && !facts.unread_advances().contains(&peer)
+}
+
+/// Whether the last committed entry has the term of the one before it. A leader's no-op does not.
+fn continues_its_term(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> bool {
+    let term = |index| facts.logs().at(peer, backlog.commit.event)?.slot(index).entry()?.term;
+    term(backlog.committed).is_some_and(|last| term(backlog.committed - 1) == Some(last))
 }
 
 fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Finding> {
@@ -145,6 +154,7 @@ fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Find
     );
     let key_event = last.map_or(commit.event, |mark| mark.event);
     let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, false), key_event, title, "");
+    finding.indexes = vec![applied + 1, committed];
     finding.witness(commit.event, format!("{name} sets commitIndex={}", commit.index));
     finding.affected_by = vec![(Object::Progress(peer), backlog.since)];
     if let Some(last) = last {
@@ -206,6 +216,16 @@ mod tests {
     fn the_last_entry_may_be_a_no_op() {
         expect(DETECTOR.name, &[], |run| {
             run.verdict = None;
+            apply_one_of_two(run);
+            run.append(10, 2, 0, true);
+        });
+    }
+
+    #[test]
+    fn a_declared_state_shows_that_the_last_command_is_never_applied() {
+        expect(DETECTOR.name, &["error", "peer 0 never applies index 2"], |run| {
+            run.verdict = None;
+            run.has_declared_state = true;
             apply_one_of_two(run);
             run.append(10, 2, 0, true);
         });

@@ -170,6 +170,7 @@ fn of_leader(
     );
     let mut finding =
         Finding::new(Class::Happened, stalls::nature(facts, key_event, recovered || of != term), key_event, title, fix);
+    finding.indexes = vec![commit, index];
     for ack in acks.iter().rev().take(4) {
         let index = ack.acknowledged()?;
         finding.witness(ack.returned, format!("{name} learns that {} has stored index {index}", words.peer(ack.to)));
@@ -248,6 +249,7 @@ fn of_follower(
         committed(streak.last)
     );
     let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, false), key_event, title, fix);
+    finding.indexes = vec![commit, committed(streak.last)];
     [streak.first, streak.last].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
     finding.affected_by = vec![(Object::Progress(link.to), streak.last.replied)];
     Some(finding)
@@ -291,6 +293,7 @@ fn of_sole_voter(facts: &Facts<'_>, role: &Role) -> Option<Finding> {
                trigger it (Figure 2, Leaders)";
     let mut finding =
         Finding::new(Class::Happened, stalls::nature(facts, entry.event, recovered), entry.event, title, fix);
+    finding.indexes = vec![commit, entry.index];
     finding.witness(role.begin, change_text(trace, role.begin));
     finding.witness(entry.event, writing(words, &entry));
     finding.order_witnesses();

@@ -331,6 +331,9 @@ fn report(facts: &Facts<'_>, stall: &Stall<'_>, streak: Streak<'_>, recovered: b
     };
     let title = format!("{follower} does not catch up with {leader} in {} round trips: {symptom}", streak.rounds);
     let mut finding = Finding::new(Class::Happened, stalls::nature(facts, key_event, recovered), key_event, title, fix);
+    finding.indexes.extend(snapshot.and_then(|round| round.last.get()));
+    finding.indexes.push(if rejected.is_some() { prev } else { matched });
+    finding.indexes.extend(rejected.and_then(|round| snapshot_end(facts, round)).filter(|end| prev < *end));
     for round in [Some(streak.first), snapshot, rejected.or(resent).or(Some(streak.last))].into_iter().flatten() {
         stalls::witness(facts, &mut finding, round);
         if round.returned == key_event {

@@ -84,6 +84,7 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
                        nextIndex there in one step (section 5.3)";
             let nature = stalls::nature(facts, last.sent, recovered || !stalls::test_failed(facts, last.sent));
             let mut finding = Finding::new(Class::Happened, nature, first.returned, title, fix);
+            finding.indexes = vec![from];
             [first, second, last].into_iter().for_each(|round| stalls::witness(facts, &mut finding, round));
             finding.witness(first.returned, format!("{leader} receives the rejection"));
             finding.order_witnesses();

@@ -93,7 +93,9 @@ fn report(facts: &Facts<'_>, advance: &Advance, last: Option<&Entry>, count: usi
     let end = last.map_or_else(|| "is empty".into(), |last| format!("ends with entry {}", last.index));
     let title = format!("{peer} commits up to index {index}, but its log {end}");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
+    finding.indexes = vec![index];
     if let Some(last) = last {
+        finding.indexes.push(last.index);
         finding.witness(last.event, writing(words, last));
     }
     finish(facts, finding, advance, count)
@@ -110,6 +112,7 @@ fn report_uncompared(facts: &Facts<'_>, uncompared: &Uncompared, count: usize) -
     let title = format!("{peer} commits {}, but the leader's request verifies {compared}", name(entry));
     let fix = "limit commitIndex by prevLogIndex + entries.len() of the request (Figure 2, AppendEntries, step 5)";
     let mut finding = Finding::new(Class::Happened, Nature::Violation, commit.to.event, title, fix);
+    finding.indexes = vec![entry.index];
     finding.witness(entry.event, writing(words, entry));
     finding.witness(request.event, format!("{peer} receives a request that verifies {compared}"));
     let mut finding = finish(facts, finding, commit, count);

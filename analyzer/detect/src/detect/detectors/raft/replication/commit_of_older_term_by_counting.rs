@@ -184,6 +184,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, role: &Role, entry: &Entry, comm
     let term = role.term.unwrap_or_default();
     let title = format!("{leader}, the leader of term {term}, commits {} and none of its own term", name(entry));
     let mut finding = Finding::new(Class::Happened, Nature::Violation, commit, title, "");
+    finding.indexes = vec![entry.index];
     finding.witness(entry.event, writing(words, entry));
     finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
     let at = crate::facts::Mark { index: entry.index, event: commit };

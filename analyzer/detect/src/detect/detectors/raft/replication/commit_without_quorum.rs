@@ -235,6 +235,7 @@ fn report(
     let words = Words(trace);
     let title = format!("{} commits {}, which {holders}", words.peer(advance.peer), name(entry));
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
+    finding.indexes = vec![entry.index];
     if copies.len() * 2 > facts.cluster_of(advance.peer).len()
         && copies.iter().any(|it| !disks.may_have(facts, advance, it))
     {

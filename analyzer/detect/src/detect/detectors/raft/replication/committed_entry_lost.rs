@@ -103,6 +103,7 @@ fn removed(facts: &Facts<'_>, run: &Run, committed: Mark, unsure: &mut Unsure) -
     };
     let fix = fix_in_snapshot(facts, run).unwrap_or_default();
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
+    finding.indexes = vec![had.index];
     finding.witness(had.event, writing(words, &had));
     finding.witness(committed.event, committing(facts, run.peer, committed));
     finding.witness(lost.0, lost.1);
@@ -171,6 +172,7 @@ fn contradiction(facts: &Facts<'_>, [first, second]: [&Commitment; 2], [one, oth
         format!("{committed}, where {} committed {}", words.peer(first.peer), name(one))
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, second.at.event, title, "");
+    finding.indexes = vec![other.index];
     for entry in [one, other] {
         finding.witness(entry.event, writing(words, entry));
     }

@@ -140,6 +140,7 @@ fn report(facts: &Facts<'_>, run: &Run, term: Term, had: &Entry, has: Option<&En
         None => "",
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, fix);
+    finding.indexes = vec![had.index];
     finding.witness(had.event, writing(words, had));
     finding.witness(changing.0, changing.1);
     finding.order_witnesses();

@@ -200,6 +200,7 @@ fn describe(facts: &Facts<'_>, event: EventId, action: &str, prev: Option<u64>, 
     let title =
         format!("{follower} {action} a request {position} {} from {leader}, but keeps {}", name(ours), name(kept));
     let mut finding = Finding::new(Class::Happened, Nature::Violation, event, title, "");
+    finding.indexes = vec![ours.index];
     finding.witness(kept.event, writing(words, kept));
     finding.witness(ours.event, writing(words, ours));
     finding

@@ -96,6 +96,7 @@ fn report(facts: &Facts<'_>, run: &Run, role: &Role, had: &Entry, has: Option<&E
         ),
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, run.first, title, "");
+    finding.indexes = vec![had.index];
     finding.witness(had.event, writing(words, had));
     finding.witness(role.begin, describe::raft::change_text(trace, role.begin));
     finding.witness(changing.0, changing.1);

@@ -155,6 +155,7 @@ fn report(facts: &Facts<'_>, conflict: &Conflict, count: usize) -> Finding {
         ""
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, later.event, title, fix);
+    finding.indexes = [first, second].into_iter().chain(before.iter().flatten()).map(|entry| entry.index).collect();
     for entry in before.iter().flatten().chain([first, second]) {
         finding.witness(entry.event, writing(words, entry));
     }

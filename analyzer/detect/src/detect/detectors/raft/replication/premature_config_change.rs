@@ -118,6 +118,7 @@ fn check(
     let title = format!("{name} changes the membership at index {index} before it has committed {missing}");
     let nature = if rival.is_some() { Nature::Violation } else { Nature::Habit };
     let mut finding = Finding::new(Class::Happened, nature, key_event, title, "");
+    finding.indexes = [index].into_iter().chain(overlapped).collect();
     if let Some((event, voters)) = rival {
         finding.witness(event, format!("{} uses {} as voters", words.actor(event), words.peers(voters)));
     }

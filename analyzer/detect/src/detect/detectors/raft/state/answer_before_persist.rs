@@ -324,6 +324,9 @@ fn flag(facts: &Facts<'_>, peer: PeerId, promise: &Promise, answer: EventId, the
         }
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, answer, title, "");
+    if let What::Entries { first, .. } = promise.what {
+        finding.indexes = vec![first];
+    }
     finding.witness(promise.made, made);
     finding.witness(answer, answered);
     if let Some(persist) = promise.dropped {

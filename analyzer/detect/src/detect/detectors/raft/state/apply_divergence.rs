@@ -112,6 +112,7 @@ fn report(facts: &Facts<'_>, peers: Vec<PeerId>, index: u64, events: [EventId; 2
         format!("{} apply different entries at index {index}", words.peers(&peers))
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, events[1], title, "");
+    finding.indexes = vec![index];
     for event in events {
         finding.witness(event, applying(trace.event(event)));
     }

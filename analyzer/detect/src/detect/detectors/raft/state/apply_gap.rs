@@ -20,6 +20,7 @@ use crate::detect::gaps;
 use crate::facts::{Advance, Advanced, Digest, Facts, Mark, Slot, clusters};
 use crate::finding::{Class, Finding, Nature, Object, Outcome};
 use crate::kinds::{Fix, FixKind};
+use crate::recorded;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -127,7 +128,8 @@ fn restored_too_high<'t>(facts: &Facts<'t>, jump: &Jump) -> Option<Event<'t>> {
 /// Whether the test of `event` rejects the order of entries. Some testers keep their state machines across a restart.
 fn fails_for_order(facts: &Facts<'_>, event: Event<'_>) -> bool {
     let ends = facts.trace().events_of(&[Kind::TestEnd]).filter(|end| end.test() == event.test());
-    ends.filter_map(|end| end.field("why")).any(|why| course::classify(why) == Symptom::ApplyOrder)
+    let mut symptoms = ends.filter_map(|end| end.field("why").map(|why| course::classify(recorded::cause(end), why)));
+    symptoms.any(|symptom| symptom == Symptom::ApplyOrder)
 }
 
 /// For each cluster: the first apply of each entry.
@@ -189,6 +191,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     let left_out = if missing == last { format!("entry {missing}") } else { format!("entries {missing} to {last}") };
     let title = format!("{peer} applies entry {} and skips {left_out}", jump.to.index);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, jump.to.event, title, "");
+    finding.indexes = vec![jump.to.index, missing];
     let before = match trace.event(jump.from.event).kind() {
         Some(Kind::Apply | Kind::Snapshot) => reaching(words, jump.peer, jump.from),
         _ if trace.event(jump.from.event).incarnation() > 0 => format!("{peer} restarts"),
@@ -196,6 +199,7 @@ fn report(facts: &Facts<'_>, jump: &Jump, missing: Mark, count: usize) -> Findin
     };
     if let Some(applied) = applied_before_snapshot(facts, jump) {
         finding.key_event = jump.from.event;
+        finding.indexes = vec![jump.from.index, last];
         finding.title = format!("{before} although it has applied entry {last}, and continues with the next entry");
         finding.fix = Fix::of(FixKind::DeliverInOrder);
         finding.witness(applied, reaching(words, jump.peer, Mark { index: last, event: applied }));

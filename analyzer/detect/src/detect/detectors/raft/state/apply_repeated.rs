@@ -90,6 +90,7 @@ fn report_repeat(facts: &Facts<'_>, advance: &Advance, from: Mark, is_again: boo
         Fix::default()
     };
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, fix);
+    finding.indexes = vec![index, from.index];
     finding.witness(from.event, before);
     finding.witness(advance.to.event, format!("{peer} applies entry {index}"));
     finding.affected_by = vec![(Object::Progress(advance.peer), advance.to.event)];

@@ -305,6 +305,10 @@ impl Walk<'_, '_> {
             let term = read.term_event.filter(|_| is_rewritten && matches!(objects[..], [Object::Term(..), ..]));
             let line = vote.or(term).unwrap_or(read.end);
             let mut finding = Finding::new(Class::Happened, Nature::Violation, line, title, "");
+            let has_lost_entries = matches!(objects[..], [Object::History(_)]);
+            if has_lost_entries {
+                finding.indexes.extend(self.last_restored(peer, read));
+            }
             finding.witness(persist, format!("{who} {}", persisting(trace, persist)));
             finding.witness(read.begin, format!("{who} restarts"));
             finding.witness(finding.key_event, format!("{who} restores {restored}"));

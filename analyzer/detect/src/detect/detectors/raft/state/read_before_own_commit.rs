@@ -115,6 +115,7 @@ fn check(facts: &Facts<'_>, role: &Role, call: Event<'_>, response: Event<'_>, c
         format!("{name} serves a read at commitIndex={commit} before it has committed an entry of its own term {term}");
     let nature = if missed.is_some() { Nature::Violation } else { Nature::Habit };
     let mut finding = Finding::new(Class::Happened, nature, response.id(), title, "");
+    finding.indexes = vec![commit];
     if let Some(Mark { index, event }) = missed {
         finding.witness(*event, format!("{} commits index {index}", Words(trace).actor(*event)));
     }

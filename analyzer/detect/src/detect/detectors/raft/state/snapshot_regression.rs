@@ -62,6 +62,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, from: Mark) -> Finding {
     let had = if advance.step == Advanced::Compact { "its last snapshot reached" } else { "it had already reached" };
     let title = format!("{}, although {had} entry {}", recorded(advance.to.event, advance.to.index), from.index);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
+    finding.indexes = vec![advance.to.index, from.index];
     finding.witness(from.event, recorded(from.event, from.index));
     finding.witness(advance.to.event, recorded(advance.to.event, advance.to.index));
     // The log may be replaced on one line, and the index moved back on another.

@@ -122,6 +122,7 @@ fn report(facts: &Facts<'_>, advance: &Advance, committed: Mark) -> Finding {
     let action = reaching(words, advance.peer, advance.to);
     let title = format!("{action} while commitIndex={}", committed.index);
     let mut finding = Finding::new(Class::Happened, Nature::Violation, advance.to.event, title, "");
+    finding.indexes = vec![advance.to.index, committed.index];
     let before = match trace.event(committed.event).kind() {
         Some(Kind::Commit) => committing(facts, advance.peer, committed),
         Some(Kind::Snapshot) => reaching(words, advance.peer, committed),

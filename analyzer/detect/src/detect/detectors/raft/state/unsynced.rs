@@ -63,10 +63,10 @@ fn promise(facts: &Facts<'_>, step: &Step<'_>) -> Option<(Request, Finding)> {
     let trace = facts.trace();
     let reply = step.end();
     let input = step.input?;
-    let (change, what, acknowledgement) = match input.request {
+    let (change, what, acknowledgement, index) = match input.request {
         Request::Vote => {
             let vote = step.writes.vote?;
-            (vote, change_text(trace, vote), "grants its vote".to_owned())
+            (vote, change_text(trace, vote), "grants its vote".to_owned(), None)
         }
         Request::Append => {
             let append = step.writes.append?;
@@ -76,13 +76,14 @@ fn promise(facts: &Facts<'_>, step: &Step<'_>) -> Option<(Request, Finding)> {
             if confirmed.is_some_and(|index| index < entry.index) {
                 return None;
             }
-            (append, writing(Words(trace), &entry), format!("acknowledges {}", name(&entry)))
+            (append, writing(Words(trace), &entry), format!("acknowledges {}", name(&entry)), Some(entry.index))
         }
         _ => return None,
     };
     let who = Words(trace).peer(step.peer);
     let title = format!("{who} {acknowledgement}, but has synced no file since the request arrived");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, change, title, "");
+    finding.indexes.extend(index);
     finding.witness(input.event, format!("{who} receives {}", input.arguments.method.unwrap_or("the request")));
     finding.witness(change, what);
     finding.witness(reply, format!("{who} {acknowledgement}"));

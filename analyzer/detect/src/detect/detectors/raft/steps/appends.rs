@@ -27,7 +27,7 @@ fn log_and_commit(cx: &Context<'_, '_>, step: &Step<'_>) -> [Object; 2] {
 }
 
 fn with_entry(cx: &Context<'_, '_>, deviation: Deviation, entry: &Entry) -> Deviation {
-    deviation.with(entry.event, writing(Words(cx.facts.trace()), entry))
+    deviation.at([entry.index]).with(entry.event, writing(Words(cx.facts.trace()), entry))
 }
 
 pub(super) fn commit_before_check(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -49,7 +49,7 @@ pub(super) fn commit_before_check(cx: &Context<'_, '_>, step: &Step<'_>) -> Opti
         name(&entry)
     );
     let deviation = with_entry(cx, Deviation::new(harm, commit, title, log_and_commit(cx, step)), &entry);
-    Some(with_entry(cx, deviation, &leaders))
+    Some(with_entry(cx, deviation, &leaders).at([prev]))
 }
 
 pub(super) fn mismatch_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -68,7 +68,10 @@ pub(super) fn mismatch_accepted(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
     }
     let title =
         format!("{} accepts a request with prevLogIndex={prev}, but its log ends at index {end}", cx.name(step.peer));
-    Some(Deviation::new(Harm::Unsafe, step.writes.log().unwrap_or(input.event), title, log_and_commit(cx, step)))
+    Some(
+        Deviation::new(Harm::Unsafe, step.writes.log().unwrap_or(input.event), title, log_and_commit(cx, step))
+            .at([prev, end]),
+    )
 }
 
 /// Whether the leader concludes from the reply that the logs match at `prev`. `None` if the trace does not show it.
@@ -151,7 +154,7 @@ pub(super) fn entries_not_stored(cx: &Context<'_, '_>, step: &Step<'_>) -> Optio
     let peer = cx.name(step.peer);
     let title = format!("{peer} acknowledges entries up to index {last}, but its log ends at index {end}");
     let event = step.writes.log().unwrap_or(if is_known { step.end() } else { input.event });
-    let deviation = Deviation::new(Harm::Unsafe, event, title, log_and_commit(cx, step));
+    let deviation = Deviation::new(Harm::Unsafe, event, title, log_and_commit(cx, step)).at([last, end]);
     let Some((event, index)) = belief.filter(|_| is_known) else { return Some(deviation) };
     let text = format!("{} sets matchIndex of {peer} to {index}", cx.name(leader?));
     Some(Deviation { harm: Harm::Proven, ..deviation }.with(event, text))
@@ -191,7 +194,10 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
         let is_invented =
             after.reaches().is_some_and(|it| cx.facts.logs().copies(&it).all(|copy| copy.peer == step.peer));
         let is_proven = is_invented && cx.is_rewritten(append) && cx.leader_log(input).is_some();
-        return Some(Deviation { harm: if is_proven { Harm::Proven } else { Harm::Unsafe }, ..report(append, title) });
+        return Some(Deviation {
+            harm: if is_proven { Harm::Proven } else { Harm::Unsafe },
+            ..report(append, title).at([end, last])
+        });
     }
     let leader = cx.leader_log(input)?;
     // A follower compares only terms, and only after its snapshot. Any other difference comes from a bug elsewhere.
@@ -205,7 +211,7 @@ pub(super) fn entries_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option
             "{peer} appends at index {first} for a request with prevLogIndex={prev}, and keeps the conflicting {}",
             name(&kept)
         );
-        return Some(with_entry(cx, with_entry(cx, report(append, title), &kept), &leaders));
+        return Some(with_entry(cx, with_entry(cx, report(append, title).at([first, prev]), &kept), &leaders));
     }
     let written = first.max(prev + 1)..first.saturating_add(count).min(last.saturating_add(1));
     let mut pairs = written.filter_map(|index| after.slot(index).entry().zip(leader.slot(index).entry()));
@@ -224,7 +230,7 @@ pub(super) fn commit_beyond_leader(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
         return None;
     }
     let title = format!("{} commits up to index {index} for a request with leaderCommit={allowed}", cx.name(step.peer));
-    Some(Deviation::new(Harm::Unsafe, commit, title, log_and_commit(cx, step)))
+    Some(Deviation::new(Harm::Unsafe, commit, title, log_and_commit(cx, step)).at([index]))
 }
 
 pub(super) fn snapshot_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -234,7 +240,8 @@ pub(super) fn snapshot_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Optio
     let index = event.field::<u64>("last_index").filter(|_| event.field("how") == Some("installed"))?;
     let report = |title| Deviation::new(Harm::Unsafe, snapshot, title, log_and_commit(cx, step));
     if index != last {
-        return Some(report(format!("{peer} installs a snapshot at index {index}, but lastIncludedIndex={last}")));
+        let title = format!("{peer} installs a snapshot at index {index}, but lastIncludedIndex={last}");
+        return Some(report(title).at([index, last]));
     }
     let term = event.field("last_term").or(input.arguments.last_term)?;
     let own = cx.log_before(step)?.slot(last).entry().filter(|own| own.term.is_some_and(|own| own != term))?;
@@ -244,5 +251,5 @@ pub(super) fn snapshot_misplaced(cx: &Context<'_, '_>, step: &Step<'_>) -> Optio
         name(&kept),
         name(&own)
     );
-    Some(with_entry(cx, report(title), &own))
+    Some(with_entry(cx, report(title).at([kept.index]), &own))
 }

@@ -81,6 +81,7 @@ fn last_applied(
     let title = format!("{name} restarts from a snapshot up to index {base}, but its lastApplied is below that index");
     let fix = origins::RESTORE_LAST_APPLIED;
     let mut finding = Finding::new(Class::Happened, Nature::Violation, snapshot.id(), title, fix);
+    finding.indexes = vec![base];
     finding.witness(snapshot.id(), format!("{name} restores a snapshot up to index {base}"));
     if let Some((write, applied)) = origins::restored_applied(cx.facts, panic.id()) {
         finding.key_event = write.id();

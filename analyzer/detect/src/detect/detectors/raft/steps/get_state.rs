@@ -21,7 +21,7 @@ pub(super) fn check(cx: &Context<'_, '_>, repeats: u64) -> Vec<Finding> {
     let (trace, roles) = (cx.facts.trace(), cx.facts.roles());
     let failures = cx.facts.failures().iter();
     let failed: FxHashSet<_> = failures
-        .filter(|it| matches!(course::classify(it.message), Symptom::NoLeader | Symptom::WrongLeader))
+        .filter(|it| matches!(it.symptom(), Symptom::NoLeader | Symptom::WrongLeader))
         .map(|it| trace.event(it.event).test())
         .collect();
     let mut found = BTreeMap::new();

@@ -172,6 +172,7 @@ fn nature(harm: Harm, verdict: Verdict) -> Option<Nature> {
 fn report(cx: &Context<'_, '_>, step: &Step<'_>, nature: Nature, deviation: Deviation) -> Finding {
     let mut finding = Finding::new(Class::Happened, nature, deviation.event, deviation.title, deviation.fix);
     finding.witnesses = deviation.witnesses;
+    finding.indexes = deviation.indexes;
     witnesses::add(cx, step, &mut finding);
     finding.order_witnesses();
     let event = cx.facts.trace().event(deviation.event);

@@ -112,7 +112,8 @@ pub(super) fn next_index_kept(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<D
     let title = format!(
         "{leader} leads term {term} with nextIndex={next} for {follower}, left over from term {old}; its log ends at index {end}"
     );
-    let deviation = Deviation::new(harm, elected, title, affects).with(elected, change_text(trace, elected));
+    let deviation =
+        Deviation::new(harm, elected, title, affects).at([next, end]).with(elected, change_text(trace, elected));
     Some(deviation.with(progress.id(), progress_text(Words(trace), progress.id())))
 }
 
@@ -147,7 +148,7 @@ pub(super) fn wrong_previous_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Opt
     let Slot::Entry(entry) = log.slot(prev) else {
         let (end, _) = log.end().filter(|(end, _)| *end < prev)?;
         let title = format!("{leader} sends prevLogIndex={prev}, but its own log ends at index {end}");
-        return Some(Deviation::new(harm, sent.event, title, affects));
+        return Some(Deviation::new(harm, sent.event, title, affects).at([prev, end]));
     };
     let (own, sent_term) = (cx.entry_term(&sent.state, &entry)?, input.arguments.prev_term?);
     // A follower that lacks the entry would have rejected the right term too.
@@ -177,7 +178,7 @@ pub(super) fn entries_of_other_index(cx: &Context<'_, '_>, step: &Step<'_>) -> O
     // A follower that places each entry by an index of its own takes no harm.
     let (end, _) = cx.log_after(step)?.end()?;
     let harm = if prev.checked_add(input.arguments.count?) == Some(end) { Harm::Proven } else { Harm::Possible };
-    Some(with_origin(cx, Deviation::new(harm, sent.event, title, affects), sent, &entry))
+    Some(with_origin(cx, Deviation::new(harm, sent.event, title, affects).at([first, prev]), sent, &entry))
 }
 
 pub(super) fn entries_not_in_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {
@@ -198,7 +199,7 @@ pub(super) fn entries_not_in_log(cx: &Context<'_, '_>, step: &Step<'_>) -> Optio
     let title = format!("{} sends entries up to index {last}, but its own log ends at index {end}", cx.name(sent.peer));
     let affects = [Object::History(cx.scope(step.peer)), Object::Progress(step.peer)];
     let shown = shifted.map_or([log.reaches(), None], |(stored, own)| [Some(own), Some(stored)]);
-    let deviation = Deviation::new(Harm::Unsafe, sent.event, title, affects);
+    let deviation = Deviation::new(Harm::Unsafe, sent.event, title, affects).at([last, end]);
     Some(shown.iter().flatten().fold(deviation, |deviation, entry| with_origin(cx, deviation, sent, entry)))
 }
 
@@ -214,7 +215,8 @@ pub(super) fn entries_overwritten(cx: &Context<'_, '_>, step: &Step<'_>) -> Opti
         overwritten before the request is encoded";
     // A one-way request is read before it is encoded, so its entries may have been wrong from the start.
     let shares_slice = cx.is_go(sent.event) && input.rpc.is_some();
-    let deviation = Deviation::new(Harm::Proven, sent.event, title, affects).advising(shares_slice, fix);
+    let deviation =
+        Deviation::new(Harm::Proven, sent.event, title, affects).at([entry.index]).advising(shares_slice, fix);
     Some(with_origin(cx, deviation, sent, &entry))
 }
 
@@ -271,8 +273,8 @@ pub(super) fn wrong_last_entry(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<
         own.1,
         own.0
     );
-    let deviation =
-        Deviation::new(harm, sent.event, title, affects).with(campaigned, change_text(cx.facts.trace(), campaigned));
+    let deviation = Deviation::new(harm, sent.event, title, affects).at([claimed.1, own.1]);
+    let deviation = deviation.with(campaigned, change_text(cx.facts.trace(), campaigned));
     let deviation = if own.1 == claimed.1 { deviation.misreading(own.1) } else { deviation };
     Some(log.reaches().into_iter().fold(deviation, |deviation, last| with_origin(cx, deviation, sent, &last)))
 }

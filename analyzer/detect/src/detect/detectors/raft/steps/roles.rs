@@ -86,7 +86,7 @@ fn entry_of_higher_term(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviati
     let handler = step.input.map(|input| input.event).filter(|event| facts.trace().event(*event).src().is_some());
     let affects = [Object::History(scope), Object::Term(step.peer, own), Object::Progress(step.peer)];
     let deviation = stays.then(|| Deviation::new(Harm::Proven, handler.unwrap_or(first), title, affects))?;
-    Some(with_change(cx, deviation, facts.roles().claim(leader, term)))
+    Some(with_change(cx, deviation.at([entry.index]), facts.roles().claim(leader, term)))
 }
 
 /// A peer stores its vote for a higher term under its old one. The votes of both terms are then miscounted.
@@ -314,7 +314,7 @@ pub(super) fn entry_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Op
     };
     let rival = logs.copies(&Entry { digest: None, ..entry }).find(|other| other.differs(&entry));
     let harm = if rival.is_some() { Harm::Proven } else { Harm::Possible };
-    let mut deviation = Deviation::new(harm, append, title, [Object::History(cx.scope(step.peer))]);
+    let mut deviation = Deviation::new(harm, append, title, [Object::History(cx.scope(step.peer))]).at([entry.index]);
     if let Some(rival) = rival {
         deviation = deviation.with(rival.event, format!("{}, with another command", writing(Words(trace), &rival)));
     }

@@ -35,6 +35,8 @@ pub(super) struct Deviation {
     pub(super) affects: Vec<Object>,
     /// Witnesses besides the step's own events.
     pub(super) witnesses: Vec<Witness>,
+    /// The log indexes that it concerns.
+    pub(super) indexes: Vec<u64>,
     /// The index for which the peer has used a wrong term.
     pub(super) misread: Option<u64>,
     /// Empty unless the step shows more than the broken rule.
@@ -43,11 +45,26 @@ pub(super) struct Deviation {
 
 impl Deviation {
     pub(super) fn new(harm: Harm, event: EventId, title: String, affects: impl Into<Vec<Object>>) -> Self {
-        Deviation { harm, event, title, affects: affects.into(), witnesses: Vec::new(), misread: None, fix: "" }
+        Deviation {
+            harm,
+            event,
+            title,
+            affects: affects.into(),
+            witnesses: Vec::new(),
+            indexes: Vec::new(),
+            misread: None,
+            fix: "",
+        }
+    }
+
+    /// Adds log indexes that it concerns.
+    pub(super) fn at(mut self, indexes: impl IntoIterator<Item = u64>) -> Self {
+        self.indexes.extend(indexes);
+        self
     }
 
     pub(super) fn misreading(self, index: u64) -> Self {
-        Deviation { misread: Some(index), ..self }
+        Deviation { misread: Some(index), ..self.at([index]) }
     }
 
     /// Adds `fix` if the trace shows its premise.

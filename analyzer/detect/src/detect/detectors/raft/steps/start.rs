@@ -19,6 +19,7 @@ pub(super) fn check(cx: &Context<'_, '_>) -> Option<Finding> {
     let name = cx.name(peer);
     let title = format!("`start` returned index {returned} for log entry {index} of {name}");
     let mut finding = Finding::new(Class::Happened, Nature::Violation, event.id(), title, "");
+    finding.indexes = u64::try_from(returned).into_iter().chain([index]).collect();
     let appends = trace.events_of(&[Kind::LogAppend]).take_while(|it| it.id() < event.id());
     if let Some(append) = appends.filter(|it| it.peer() == Some(peer) && it.field("first") == Some(index)).last() {
         finding.witness(append.id(), format!("{name} appends the command as entry {index}"));
