@@ -160,8 +160,12 @@ fn a_refusal_names_the_users_line_and_reports_no_findings() {
 }
 
 /// `TestB` and `TestC` refuse unless they are left out. The selection of each start is logged.
-const REFUSING: &str = r#"rules=$(cat "$PEERSCOPE_SELECTION" 2>/dev/null | tr '\t\n' ':;'); echo "rules $rules" >>"$CALLS"
-    refuse() { printf "peerscope: cannot simulate: a socket\n\tdirectory /\n\tblamed $1\n\tfinished TestA\n"; exit 1; }
+const REFUSING: &str = r#"rules=$(cat "$PEERSCOPE_SELECTION" 2>/dev/null | tr '\t\n' ':;' | sed "s|$PACKAGE|lab|g")
+    echo "rules $rules" >>"$CALLS"
+    refuse() {
+        printf "peerscope: cannot simulate: a socket\n\tdirectory $PACKAGE\n\tblamed $1\n\tfinished TestA\n"
+        exit 1
+    }
     case $PEERSCOPE_SEED/$rules in
     /*) record real.jsonl 2; exit $REAL ;;
     *TestC*) record a.jsonl 1 ;;
@@ -171,7 +175,11 @@ const REFUSING: &str = r#"rules=$(cat "$PEERSCOPE_SELECTION" 2>/dev/null | tr '\
 
 fn refusing(stage: &Stage, subcommand: &str) -> Command {
     let mut command = with_go(stage, &format!("{subcommand} --simulate go test"), REFUSING);
-    command.env("MANIFEST", json!({"packages": [{"path": "lab", "dir": "/"}]}).to_string());
+    let package = stage.path("lab");
+    fs::create_dir_all(&package).unwrap();
+    let package = package.canonicalize().unwrap();
+    command.env("MANIFEST", json!({"packages": [{"path": "lab", "dir": package}]}).to_string());
+    command.env("PACKAGE", package);
     command
 }
 
@@ -194,10 +202,10 @@ fn tests_that_cannot_be_simulated_run_in_real_time() {
         expect(command.env("REAL", status.to_string()), status, &parts);
         let starts = [
             "rules ",
-            "rules only::;except:TestB TestA:/;",
-            "rules only::;except:TestB TestC TestA TestA:/;",
-            "rules except:TestB TestC:/;",
-            "rules only::;only:TestB TestC:/;",
+            "rules only::;except:TestB TestA:lab;",
+            "rules only::;except:TestB TestC TestA TestA:lab;",
+            "rules except:TestB TestC:lab;",
+            "rules only::;only:TestB TestC:lab;",
         ];
         assert_eq!(calls(&stage, "rules"), starts);
     }
@@ -213,7 +221,7 @@ fn a_soak_leaves_out_tests_that_cannot_be_simulated_and_does_not_pass() {
         expect(&mut command, status, &["2 tests (TestB, TestC): cannot simulate: a socket; run it in real time"]);
         // A second opinion on `TestA` is in real time, and needs no rules.
         let later = Vec::from_iter(calls(&stage, "rules").into_iter().skip(3).filter(|rules| rules != "rules "));
-        assert!(later.iter().all(|rules| rules == "rules except:TestB TestC:/;"), "{later:?}");
+        assert!(later.iter().all(|rules| rules == "rules except:TestB TestC:lab;"), "{later:?}");
     }
 }
 
