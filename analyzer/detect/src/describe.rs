@@ -11,7 +11,7 @@ pub mod verbs;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Body;
-use peerscope_trace::model::{Event, EventId, LockId, PeerId, PeerScope, RpcId, TaskId, Trace};
+use peerscope_trace::model::{Dense, Event, EventId, LockId, PeerId, PeerScope, RpcId, SourceId, TaskId, Trace};
 use peerscope_trace::text::enumerate;
 
 use crate::facts::sync::waits::is_nil_channel;
@@ -89,10 +89,25 @@ impl Words<'_> {
         if name == id { format!("task {id}") } else { format!("task `{name}` ({id})") }
     }
 
+    /// The peer of `task`, if that tells it from a task with the same id in another process.
+    fn distinguishing_peer(self, task: TaskId) -> Option<PeerId> {
+        let tasks = self.0.tasks();
+        let peer = self.0.lifetime(task).peer?;
+        let process = tasks.scope(task);
+        let mut others = (0..self.0.sources().len()).map(SourceId::from_index).filter(|other| *other != process);
+        if !others.any(|other| tasks.get(other, tasks.id(task)).is_some()) {
+            return None;
+        }
+        // In a process with several peers, a task may work for all of them.
+        let own_scopes = self.0.base_scopes().iter().filter(|scope| scope.source == process);
+        own_scopes.filter_map(|scope| scope.peer).all(|own| own == peer).then_some(peer)
+    }
+
     /// `task 3 of peer 0`: the task that recorded the event.
     pub fn author(self, event: EventId) -> String {
         let event = self.0.event(event);
-        match (event.task(), event.peer()) {
+        let peer = event.peer().or_else(|| self.distinguishing_peer(event.task()?));
+        match (event.task(), peer) {
             (Some(task), Some(peer)) => format!("{} of {}", self.task(task), self.peer(peer)),
             (Some(task), None) => self.task(task),
             (None, Some(peer)) => self.peer(peer),
@@ -102,7 +117,8 @@ impl Words<'_> {
 
     /// `task 3 of peer 0`: the waiting task. If it has recorded no event yet, the wait begins at its parent's event.
     pub fn waiter(self, wait: &Wait) -> String {
-        let of = self.0.event(wait.begin).peer().map_or_else(String::new, |peer| format!(" of {}", self.peer(peer)));
+        let peer = self.0.event(wait.begin).peer().or_else(|| self.distinguishing_peer(wait.task));
+        let of = peer.map_or_else(String::new, |peer| format!(" of {}", self.peer(peer)));
         format!("{}{of}", self.task(wait.task))
     }
 
@@ -146,7 +162,7 @@ impl Words<'_> {
         format!("`{}`{value}", variables.name(variable))
     }
 
-    /// `tasks 4, 6 and 8`, by their ids alone. A long list is truncated.
+    /// `tasks 4, 6 and 8`, by their ids. If processes share an id, each task has its peer. A long list is truncated.
     pub fn tasks(self, tasks: &[TaskId]) -> String {
         self.many_tasks(tasks.iter().copied(), tasks.len())
     }
@@ -154,7 +170,14 @@ impl Words<'_> {
     /// Like [`Words::tasks`], for `count` tasks of which `first` need yield only the first few.
     pub(crate) fn many_tasks(self, first: impl Iterator<Item = TaskId>, count: usize) -> String {
         const MOST: usize = 8;
-        let mut names: Vec<_> = first.take(MOST).map(|task| self.0.tasks().id(task).to_string()).collect();
+        let tasks = Vec::from_iter(first.take(MOST));
+        let id = |task: &TaskId| self.0.tasks().id(*task);
+        let has_namesakes = tasks.iter().any(|task| self.distinguishing_peer(*task).is_some());
+        let name = |task: &TaskId| match self.0.lifetime(*task).peer {
+            Some(peer) if has_namesakes => format!("{} of {}", id(task), self.peer(peer)),
+            _ => id(task).to_string(),
+        };
+        let mut names = Vec::from_iter(tasks.iter().map(name));
         if count > MOST {
             names.push(format!("{} more", count - MOST));
         }

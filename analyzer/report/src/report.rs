@@ -204,6 +204,11 @@ pub struct FindingNote {
 }
 
 impl FindingNote {
+    /// Whether it shows a cycle of tasks that wait for each other.
+    pub fn is_deadlock(&self) -> bool {
+        [registry::DEADLOCK_CYCLE, registry::DISTRIBUTED_DEADLOCK].contains(&self.detector)
+    }
+
     /// Whether it shows a failure that nothing in the trace explains.
     pub fn is_cause_unknown(&self) -> bool {
         matches!(self.fix.kind(), FixKind::CauseUnknown(_))

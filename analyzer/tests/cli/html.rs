@@ -3,6 +3,8 @@
 
 mod browser;
 
+use std::collections::BTreeSet;
+
 use peerscope_detect::detect::registry::DETECTORS;
 use peerscope_report::report::explain;
 use roxmltree::{Document, Node};
@@ -259,4 +261,19 @@ fn a_finding_has_the_answers_about_its_witnesses_and_draws_a_lost_reply() {
     assert!(texts(&page, "summary").contains(&"Election of term 1: peer 0 did not become leader".into()));
     assert!(texts(&page, "li").contains(&"peer 2: granted; reply lost; reason not recorded".into()));
     assert_eq!(texts(&page, "proof lost").len(), 3, "a line and its cross");
+}
+
+#[test]
+fn a_color_means_a_role_in_any_term() {
+    let role = |peer: u64, role: &str, term: u64| json!({"peer": peer, "kind": "role", "role": role, "term": term});
+    let terms = (1..=3).flat_map(|term| ["follower", "candidate", "leader"].map(|name| role(0, name, term)));
+    let folder = Folder::new();
+    let page = page(&[&folder.file("t.jsonl", trace(terms.chain([role(1, "candidate", 3), role(1, "leader", 3)])))], 1);
+    let document = parse(&page);
+    let colors =
+        |path: String| BTreeSet::from_iter(select(&document, &path).iter().filter_map(|it| it.attribute("data-c")));
+    let roles = ["follower", "candidate", "leader"];
+    let of_timeline = roles.map(|role| colors(format!("timeline {role}")));
+    assert_eq!(of_timeline, ["8", "3", "0"].map(|color| BTreeSet::from([color])));
+    assert_eq!(colors("proof leader".into()), of_timeline[2]);
 }

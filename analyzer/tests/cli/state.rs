@@ -4,7 +4,8 @@
 use peerscope_detect::facts::Facts;
 use peerscope_detect::facts::cluster::{Cell, ClusterState};
 use peerscope_trace::model::EventId;
-use peerscope_trace::testing::trace_from_jsonl;
+use peerscope_trace::read::{Problem, ProblemKind};
+use peerscope_trace::testing::{trace_and_problems, trace_from_jsonl};
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
@@ -246,4 +247,38 @@ fn every_state_agrees_with_a_replay() {
     TestRunner::new_with_rng(ProptestConfig::with_cases(64), rng)
         .run(&(prop::collection::vec(step, 1..60), 40..70_usize), check)
         .expect("they agree");
+}
+
+#[test]
+fn a_peer_is_uncertain_from_where_its_file_lacks_events() {
+    let term = |peer: u32, ts: u32| format!("{}\n", json!({"ts": ts, "peer": peer, "kind": "term", "term": ts}));
+    let whole =
+        String::from_iter([10, 30, 50].map(|ts| term(0, ts))) + r#"{"ts":60,"kind":"process.end","how":"exit 0"}"#;
+    let terms = |rest: &str, is_truncated: bool| {
+        let (trace, mut problems) = trace_and_problems(&[&whole, &(term(1, 20) + rest)]);
+        let source = trace.events().find(|event| event.ts() == 20).map(|event| event.source());
+        let truncation = Problem { source, kind: ProblemKind::Truncated, offset: None, detail: String::new() };
+        problems.extend(is_truncated.then_some(truncation));
+        let facts = Facts::new(&trace, &problems);
+        [30, 50].map(|ts| {
+            let event = trace.events().find(|event| event.ts() == ts).unwrap().id();
+            let rows = ClusterState::at(&facts, event, &[], 80).unwrap().rows;
+            Vec::from_iter(rows.iter().map(|row| row.fields()[2].clone())).join(" ")
+        })
+    };
+    assert_eq!(terms("", false), ["30 20", "50 20"]);
+    assert_eq!(terms("", true), ["30 20?", "50 20?"]);
+    assert_eq!(terms(r#"{"ts":40,"kind":"lost","unread":true,"ongoing":true}"#, true), ["30 20", "50 20?"]);
+    assert_eq!(terms(r#"{"ts":40,"peer":1,"kind":"lost","events":3}"#, false), ["30 20", "50 20?"]);
+}
+
+#[test]
+fn an_uncertain_row_is_marked_in_text_and_json() {
+    let mut events = started(2);
+    events.push(json!({"peer": 1, "kind": "lost", "events": 3}));
+    events.push(json!({"peer": 0, "kind": "term", "term": 2}));
+    let text = state(&events, &[]).out;
+    assert!(text.contains(" 0? ") && text.contains("events are missing"), "{text}");
+    let peers = &clusters(&events, &[])[0]["peers"];
+    assert_eq!([&peers[0]["uncertain"], &peers[1]["uncertain"]], [false, true]);
 }

@@ -11,7 +11,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use peerscope_detect::facts::{Facts, WaitOn};
-use peerscope_report::words::answers::{Answers, Fate};
+use peerscope_report::words::answers::{Answers, Delivery, Ends, Fate};
 use peerscope_trace::model::{Dense, EventId, LockId, RpcId};
 use peerscope_trace::value::Id;
 use peerscope_trace::vocabulary::Kind;
@@ -27,7 +27,7 @@ const SAMPLE: usize = 200;
 pub(crate) enum Listing {
     /// RPCs and spans.
     Calls,
-    /// The RPCs that are known to have got no reply.
+    /// The RPCs that got no reply, also if they are canceled or unfinished, and the one-way messages that are known to be lost.
     FailedCalls,
     Holds,
     Waits,
@@ -68,6 +68,7 @@ impl Order {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Subject {
     Rpc(RpcId),
+    LostMessage(Ends),
     /// One stay of a task in a span, from `span.enter` to `span.exit`.
     Span,
     Hold(LockId),
@@ -110,7 +111,7 @@ pub(crate) struct Operation {
     pub(crate) end: End,
     /// How long it is known to last.
     ns: Option<u64>,
-    /// Why a call got no reply.
+    /// Why a call got no reply, or a message was lost.
     pub(crate) failure: Option<Arc<str>>,
 }
 
@@ -118,6 +119,7 @@ pub(crate) struct Operation {
 pub(crate) struct Durations {
     pub(crate) rows: Vec<Operation>,
     pub(crate) unfinished: usize,
+    pub(crate) lost_messages: usize,
     /// For each of [`Column::ALL`], the characters of its longest text in a sample of the rows. The order does not
     /// change them.
     letters: [usize; Column::ALL.len()],
@@ -126,15 +128,21 @@ pub(crate) struct Durations {
 impl Durations {
     /// Lists the operations that `wish` selects.
     pub(crate) fn new(facts: &Facts<'_>, listing: Listing, wish: &Wish, order: Order) -> Durations {
-        let mut list = List { facts, wish, rows: Vec::new() };
+        let mut list = List { facts, wish, rows: Vec::new(), failures: HashSet::new() };
         match listing {
             Listing::Calls => {
-                list.add_rpcs();
+                list.add_rpcs(|_| true);
                 list.add_spans();
             }
             Listing::FailedCalls => {
-                list.add_rpcs();
-                list.rows.retain(|row| row.failure.is_some());
+                // Without recorded returns, every call would seem to be unfinished.
+                let shows_returns = facts.coverage().writes(Kind::RpcReturn);
+                list.add_rpcs(|fate| match fate {
+                    Fate::Answered | Fate::Unknown => false,
+                    Fate::Pending => shows_returns,
+                    _ => true,
+                });
+                list.add_lost_messages();
             }
             Listing::Holds => list.add_holds(),
             Listing::Waits => list.add_waits(),
@@ -151,7 +159,8 @@ impl Durations {
         });
         sort(&mut rows, facts, order, wish.clock);
         let unfinished = rows.iter().filter(|row| row.end.is_unfinished()).count();
-        Durations { rows, unfinished, letters }
+        let lost_messages = rows.iter().filter(|row| matches!(row.subject, Subject::LostMessage(_))).count();
+        Durations { rows, unfinished, lost_messages, letters }
     }
 
     /// About how many characters the texts of a column need.
@@ -165,14 +174,13 @@ struct List<'f, 't> {
     facts: &'f Facts<'t>,
     wish: &'f Wish,
     rows: Vec<Operation>,
+    /// Many calls fail for the same reason, whose text they share.
+    failures: HashSet<Arc<str>>,
 }
 
 impl List<'_, '_> {
-    fn add_rpcs(&mut self) {
-        let trace = self.facts.trace();
+    fn add_rpcs(&mut self, is_wanted: impl Fn(Fate) -> bool) {
         let answers = Answers::new(self.facts, self.wish.clock == Clock::Simulated);
-        // Many calls fail for the same reason, whose text they share.
-        let mut failures: HashSet<Arc<str>> = HashSet::new();
         for rpc in self.facts.rpcs().all() {
             let Some(begin) = rpc.first_step() else { continue };
             let end = match rpc.return_ {
@@ -181,14 +189,29 @@ impl List<'_, '_> {
                 Some(_) if rpc.send.is_none() || rpc.ambiguous => End::Untimed,
                 Some(end) => End::At(end),
             };
-            let Some(row) = self.add(Subject::Rpc(rpc.id), begin, end) else { continue };
-            let delivery = answers.delivery(rpc.id);
-            if !matches!(delivery.fate, Fate::Answered | Fate::Canceled | Fate::Pending | Fate::Unknown) {
-                let text: Arc<str> = delivery.describe(trace).into();
-                row.failure = Some(failures.get(&text).cloned().unwrap_or(text));
-                failures.extend(row.failure.clone());
+            let fate = answers.fate(&rpc);
+            let is_listed = is_wanted(fate) && self.add(Subject::Rpc(rpc.id), begin, end);
+            if is_listed && !matches!(fate, Fate::Answered | Fate::Canceled | Fate::Pending | Fate::Unknown) {
+                self.explain_last(&answers.delivery(rpc.id));
             }
         }
+    }
+
+    fn add_lost_messages(&mut self) {
+        let answers = Answers::new(self.facts, self.wish.clock == Clock::Simulated);
+        for (first, ends, delivery) in answers.lost_messages() {
+            if self.add(Subject::LostMessage(ends), first, End::Untimed) {
+                self.explain_last(&delivery);
+            }
+        }
+    }
+
+    /// Gives the last row its failure.
+    fn explain_last(&mut self, delivery: &Delivery) {
+        let Some(row) = self.rows.last_mut() else { return };
+        let text: Arc<str> = delivery.describe(self.facts.trace()).into();
+        row.failure = Some(self.failures.get(&text).cloned().unwrap_or(text));
+        self.failures.extend(row.failure.clone());
     }
 
     fn add_spans(&mut self) {
@@ -245,18 +268,18 @@ impl List<'_, '_> {
         }
     }
 
-    /// Returns the new row, unless the user has filtered it out.
-    fn add(&mut self, subject: Subject, begin: EventId, end: End) -> Option<&mut Operation> {
+    /// Adds a row, and returns `false` if the user has filtered it out.
+    fn add(&mut self, subject: Subject, begin: EventId, end: End) -> bool {
         let Wish { events, peer, term, .. } = self.wish;
         let first = self.facts.trace().event(begin);
         let is_in_range = events.as_ref().is_none_or(|events| events.contains(&begin.0));
         let is_of_peer = peer.is_none_or(|peer| first.peer() == Some(peer));
         let is_in_term = term.is_none_or(|term| first.term().is_some_and(|own| own.0 == term));
         if !(is_in_range && is_of_peer && is_in_term) {
-            return None;
+            return false;
         }
         self.rows.push(Operation { subject, begin, end, ns: self.length(begin, end), failure: None });
-        self.rows.last_mut()
+        true
     }
 
     fn length(&self, begin: EventId, end: End) -> Option<u64> {

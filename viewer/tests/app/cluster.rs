@@ -59,3 +59,21 @@ fn a_run_without_raft_has_its_tasks_and_locks_instead() {
         assert_eq!((viewer.shows("Cluster a"), viewer.shows("Wait-for graph at")), (has_raft, !has_raft));
     }
 }
+
+#[test]
+fn the_table_says_when_events_are_missing() {
+    let lines = [
+        r#"{"peerscope":1,"unit":"ns"}"#,
+        r#"{"ts":1,"peer":0,"term":4,"kind":"role","role":"leader"}"#,
+        r#"{"ts":2,"kind":"lost","unread":true,"ongoing":true}"#,
+        r#"{"ts":3,"peer":0,"kind":"log","msg":"later"}"#,
+    ];
+    let folder = Folder::new();
+    let file = folder.file("cut.jsonl", lines.join("\n"));
+    for (event, is_uncertain) in [(0, false), (2, true)] {
+        let mut viewer = Viewer::of_size([1280.0, 720.0]);
+        viewer.load(&[&file], Some(At::Event(event)));
+        assert_eq!(viewer.shows("events are missing, may be out of date"), is_uncertain);
+        assert_eq!(viewer.shows("so these values may be out of date"), is_uncertain);
+    }
+}

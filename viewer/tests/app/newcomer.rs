@@ -114,8 +114,9 @@ fn which_calls_were_dropped_and_why() {
     let mut viewer = Viewer::laptop(&format!("{RUN}{lost}"));
     viewer.tab("Calls");
     viewer.click("Failed");
-    assert_eq!(table(&viewer, 4), ["20 ms, Vote, peer 2, peer 0"]);
-    assert!(viewer.shows("1 failed call") && viewer.painted("request lost; peer 0 was disconnected").is_some());
+    assert_eq!(table(&viewer, 4), ["unknown, Append, peer 2, peer 1", "20 ms, Vote, peer 2, peer 0"]);
+    assert!(viewer.shows("2 failed calls, 1 unfinished"));
+    assert!(viewer.painted("request lost; peer 0 was disconnected").is_some());
 }
 
 #[test]

@@ -47,5 +47,8 @@ fn tracked_use(event: Event<'_>) -> Option<(LockId, &str)> {
     }?;
     let (trace, line) = (event.trace(), event.src()?);
     let is_tracked = line.contains(".rs:") && !is_inferred(event) && !trace.source(event.source()).is_rewritten();
-    Some((trace.lock_of(event, lock).filter(|_| is_tracked)?, line))
+    if !is_tracked {
+        return None;
+    }
+    Some((trace.lock_of(event, lock)?, line))
 }

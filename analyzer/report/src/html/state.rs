@@ -7,6 +7,7 @@ use super::Run;
 use super::bands::color;
 use super::markup::Markup;
 use crate::report::FindingNote;
+use crate::report::state::UNCERTAIN;
 use crate::words::names::{count, name};
 
 /// The room for the logs, in characters.
@@ -90,6 +91,7 @@ fn caption(state: &ClusterState) -> String {
             parts.push(format!("Peer {} has removed entry {} of term {term}.", name(&row.name), entry.index));
         }
     }
+    parts.extend(state.is_uncertain().then(|| format!("Note: {UNCERTAIN}.")));
     parts.extend(keys.iter().filter(|(is_used, _)| *is_used).map(|(_, text)| (*text).to_owned()));
     let leader = state.leader.filter(|_| state.rows.iter().any(|row| row.next_index.or(row.match_index).is_some()));
     parts.extend(leader.map(|row| format!("Next and match are those of peer {}.", name(&state.rows[row].name))));

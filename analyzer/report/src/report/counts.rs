@@ -100,8 +100,9 @@ fn states(counts: &Counts) -> Vec<(Vec<&Peer>, String)> {
     let mut states: Vec<(Vec<&Peer>, String)> = Vec::new();
     for peer in &counts.peers {
         let mut parts = state(peer);
-        let recorded = peer.elections.as_ref().filter(|_| peer.status.is_reachable());
-        parts.extend(recorded.and_then(|it| elections(it, has_leader)));
+        if peer.status.is_reachable() {
+            parts.extend(peer.elections.as_ref().and_then(|it| elections(it, has_leader)));
+        }
         let text = parts.join(", ");
         match states.iter_mut().find(|(_, known)| *known == text) {
             Some((peers, _)) => peers.push(peer),

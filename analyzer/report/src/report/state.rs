@@ -22,6 +22,9 @@ const MAX_NAME: usize = 32;
 /// The most indexes that a finding puts in focus.
 const MAX_FOCUS: usize = 3;
 
+/// The note for a table that has uncertain rows.
+pub const UNCERTAIN: &str = "events are missing, so a row with ? in its term may be out of date";
+
 impl FindingNote {
     /// Whether it concerns Raft logs, persistence or liveness, so that the cluster state helps to explain it.
     pub fn is_about_logs(&self) -> bool {
@@ -72,8 +75,8 @@ pub fn write_text(trace: &Trace, states: &[ClusterState], out: &mut dyn Write, s
         }
         pen.end()?;
     }
-    if trace.sources().iter().any(|source| source.lost_events > 0) {
-        pen.line(Ink::Plain, "the recorder has dropped events, so these values may be out of date")?;
+    if states.iter().any(ClusterState::is_uncertain) {
+        pen.line(Ink::Plain, UNCERTAIN)?;
     }
     pen.line(Ink::Faint, "log: each entry's term; | commit index, S snapshot, ? not recorded")?;
     pen.line(Ink::Faint, "persisted: term/vote/last index; * differs from the current values")
@@ -178,6 +181,7 @@ struct PeerDto<'s> {
     peer: String,
     name: &'s str,
     fault: Option<&'s str>,
+    uncertain: bool,
     role: Option<&'s str>,
     term: Option<u64>,
     voted_for: Option<&'s str>,
@@ -242,6 +246,7 @@ fn peer<'s>(trace: &Trace, row: &'s Row, columns: &[Column]) -> PeerDto<'s> {
         peer: trace.peers().id(row.peer).to_string(),
         name: &row.name,
         fault: row.fault,
+        uncertain: row.is_uncertain,
         role: row.role.as_deref(),
         term: row.term,
         voted_for: row.vote.as_deref(),

@@ -233,7 +233,7 @@ impl StuckReport {
         let last = EventId(trace.len().saturating_sub(1) as u32);
         let at = at.map(|at| at.min(last)).or((!trace.is_empty()).then_some(last));
         let at_end = at == Some(last);
-        let earlier = at.filter(|_| !at_end).map(|at| WaitGraph::at(facts, at));
+        let earlier = if at_end { None } else { at.map(|at| WaitGraph::at(facts, at)) };
         let graph = earlier.as_ref().unwrap_or_else(|| facts.wait_graph());
         let words = Words(trace);
         let mut ended = at.map_or_else(Vec::new, |at| Ended::all(facts, graph, at, ns));

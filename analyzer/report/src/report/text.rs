@@ -165,12 +165,16 @@ fn lead(report: &Report, groups: &[Group], first: &FindingNote) -> String {
     let (bug, others) = groups.split_at(1 + groups[1..].iter().take_while(|group| group.depth > 0).count());
     let has_cause = bug.iter().any(|group| is_cause(report, group));
     let is_only_bug = others.iter().all(|group| group.depth > 0 || is_side_finding(report, groups, group));
+    // The name of a lock that is held across a call does not say that the program hangs.
+    let is_deadlock =
+        |it: &FindingNote| it.detector == registry::DISTRIBUTED_DEADLOCK && it.severity == Severity::Error;
+    let effect = if bug[1..].iter().map(shown).any(is_deadlock) { "; it led to a deadlock" } else { "" };
     if has_cause && is_only_bug && !first.is_cause_unknown() {
-        return format!("root cause: {}", named(first));
+        return format!("root cause: {}{effect}", named(first));
     }
 
     let unknown = if first.is_cause_unknown() { " (cause unknown)" } else { "" };
-    let start = format!("first: {}{unknown}", named(first));
+    let start = format!("first: {}{unknown}{effect}", named(first));
     let is_failure = |it: &&FindingNote| [TEST_FAILED, TASK_PANICKED].contains(&it.detector);
     let mut roots = others.iter().filter(|group| group.depth == 0 && !group.precedes_failure).map(shown);
     let unlinked = if bug[0].precedes_failure {
@@ -179,7 +183,8 @@ fn lead(report: &Report, groups: &[Group], first: &FindingNote) -> String {
         roots.find(|root| root.detector == TEST_FAILED && first.detector != TEST_FAILED)
     };
     // A warning may or may not explain a failure.
-    let suspected = bug.iter().map(shown).find(is_failure).filter(|_| !has_cause && !is_failure(&first));
+    let is_only_suspect = !has_cause && !is_failure(&first);
+    let suspected = if is_only_suspect { bug.iter().map(shown).find(is_failure) } else { None };
     match (suspected, unlinked) {
         (Some(failure), _) => format!("{start}; it may have led to {}", named(failure)),
         (None, Some(failure)) => format!("{start}; {UNLINKED}: {}", named(failure)),
@@ -245,8 +250,8 @@ fn findings(pen: &mut Pen<'_>, report: &Report, groups: &[Group], in_full: bool,
         }
         let is_brief = !in_full && is_side_finding(report, groups, &bug[0]);
         let is_leading = bug[0].precedes_failure;
-        let missing_link = bug[0].missing_link().filter(|_| !is_leading);
-        if let Some(heading) = missing_link.filter(|_| !is_listing_unrelated) {
+        let missing_link = if is_leading { None } else { bug[0].missing_link() };
+        if !is_listing_unrelated && let Some(heading) = missing_link {
             pen.end()?;
             let hint = if is_brief { " (see `check --verbose`)" } else { "" };
             pen.line(Ink::Faint, format_args!("{heading}{hint}:"))?;

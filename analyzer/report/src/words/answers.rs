@@ -8,6 +8,7 @@ mod call;
 mod delivery;
 mod election;
 mod entry;
+mod gap;
 mod hold;
 mod network;
 mod tester;
@@ -21,11 +22,11 @@ use peerscope_detect::facts::{Facts, VoteRequest};
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::EventId;
 
-pub use self::delivery::{Delivery, Fate};
+pub use self::delivery::{Delivery, Fate, answered_at, stale_terms};
 pub(crate) use self::election::candidacy_term;
 pub use self::election::{Election, Outcome, Voter};
-pub use self::network::Cause;
 use self::network::Network;
+pub use self::network::{Cause, Ends};
 use super::names;
 use crate::messages::Message;
 use crate::report::duration;
@@ -116,16 +117,20 @@ impl<'a, 't> Answers<'a, 't> {
 
     fn time(&self, event: EventId) -> u64 {
         let event = self.facts.trace().event(event);
-        event.sim().filter(|_| self.uses_simulated_time).unwrap_or(event.ts())
+        match event.sim() {
+            Some(sim) if self.uses_simulated_time => sim,
+            _ => event.ts(),
+        }
     }
 
     /// Formats the time from one event to another.
     fn elapsed(&self, from: EventId, to: EventId) -> String {
         let from = self.facts.trace().event(from);
         let to = self.facts.trace().event(to);
-        let simulated = from.sim().zip(to.sim()).filter(|_| self.uses_simulated_time);
-        let (from, to) = simulated.unwrap_or((from.ts(), to.ts()));
-        duration::format(to.saturating_sub(from))
+        duration::format(match (from.sim(), to.sim()) {
+            (Some(from), Some(to)) if self.uses_simulated_time => to.saturating_sub(from),
+            _ => to.ts().saturating_sub(from.ts()),
+        })
     }
 }
 
@@ -158,9 +163,9 @@ impl Part {
 
     /// Returns the phrase, with its time if it has one. `time` formats the time of an event.
     pub fn in_words(&self, time: impl Fn(EventId) -> String) -> String {
-        match self.event.filter(|_| self.is_timed) {
-            Some(event) => format!("{} at {}", self.text, time(event)),
-            None => self.text.clone(),
+        match self.event {
+            Some(event) if self.is_timed => format!("{} at {}", self.text, time(event)),
+            _ => self.text.clone(),
         }
     }
 }

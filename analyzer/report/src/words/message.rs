@@ -25,6 +25,8 @@ pub(super) fn all_fields(event: Event<'_>, limit: usize) -> Vec<String> {
         "rpc" | "msg" | "method" | "to" | "from" | "outcome" | "via" | "protocol" => None,
         // The recorder adds the timeout of a call in ns. It is not part of the message.
         "limit" if event.field::<&str>("protocol").is_some() => None,
+        // The recorder adds a hash to a message of Raft, to pair its two ends.
+        "digest" if event.field::<u64>("msg_term").is_some() => None,
         // These repeat the sender.
         _ if ["leaderid", "candidateid"].iter().any(|it| field.eq_ignore_ascii_case(it)) => None,
         "msg_term" => Some(format!("term {value}")),
@@ -33,7 +35,10 @@ pub(super) fn all_fields(event: Event<'_>, limit: usize) -> Vec<String> {
         "leader_commit" => Some(format!("leaderCommit {value}")),
         "last_index" => Some(format!("{last}Index {value}")),
         "last_term" => Some(format!("{last}Term {value}")),
-        "limit" if let Some(ns) = event.field(field).filter(|_| event.kind() == Some(Kind::RpcSend)) => {
+        "limit"
+            if event.kind() == Some(Kind::RpcSend)
+                && let Some(ns) = event.field(field) =>
+        {
             Some(format!("time limit {}", roughly(ns)))
         }
         "count" => entries(event),

@@ -152,7 +152,10 @@ fn scheduling(event: Event<'_>) -> Option<String> {
             Some(_) => format!("is woken by {}", named_task(event, body.by)),
             None => "is woken".into(),
         },
-        Body::SpanEnter(_) if let Some(call) = event.field("call").filter(|_| is_of_tester(event)) => {
+        Body::SpanEnter(_)
+            if is_of_tester(event)
+                && let Some(call) = event.field("call") =>
+        {
             format!("the test calls {}", name(call))
         }
         Body::SpanExit(body) if is_of_tester(event) => {

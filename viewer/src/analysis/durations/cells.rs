@@ -47,12 +47,18 @@ impl Column {
         };
         // Without its send, the first event of an RPC is one of the callee.
         let is_of_callee = rpc.is_some_and(|rpc| rpc.send.is_none());
+        let [from, to] = match (row.subject, rpc) {
+            (Subject::LostMessage(ends), _) => ends,
+            (_, Some(rpc)) => [rpc.caller, rpc.callee],
+            _ => [first.peer(), None],
+        };
         let peer = |peer: Option<_>| peer.map(|peer| peer_name(trace, Some(peer)));
         let text = match self {
+            Column::Duration if matches!(row.subject, Subject::LostMessage(_)) => None,
             Column::Duration => Some(duration(row)),
             Column::Name => Some(name(facts, row)),
-            Column::Peer => peer(rpc.map_or(first.peer(), |rpc| rpc.caller)),
-            Column::Callee => peer(rpc.and_then(|rpc| rpc.callee)),
+            Column::Peer => peer(from),
+            Column::Callee => peer(to),
             Column::Task | Column::Source if is_of_callee => None,
             Column::Task => first.task().map(|task| names::task(trace, task)),
             Column::Outcome => Some(row.failure.as_deref().map_or_else(|| outcome(facts, row), words::plain)),
@@ -73,6 +79,7 @@ fn duration(row: &Operation) -> String {
 fn name(facts: &Facts<'_>, row: &Operation) -> String {
     match row.subject {
         Subject::Rpc(rpc) => names::method(facts, rpc),
+        Subject::LostMessage(_) => names::name(facts.trace().event(row.begin).field("method").unwrap_or("a message")),
         Subject::Span => names::name(facts.trace().event(row.begin).field("name").unwrap_or("a span")),
         Subject::Hold(lock) | Subject::Wait(lock) => names::lock(facts, lock),
     }
@@ -84,6 +91,7 @@ fn outcome(facts: &Facts<'_>, row: &Operation) -> String {
         (_, End::After(_) | End::Missing) => "unfinished",
         (_, End::WithProcess(_)) => "process ended",
         (Subject::Rpc(rpc), _) => facts.rpcs().get(rpc).outcome.unwrap_or("returned"),
+        (Subject::LostMessage(_), _) => "lost",
         (Subject::Span, _) => "exited",
         (Subject::Hold(_), End::At(_)) => "released",
         (Subject::Hold(_), End::Untimed) => "no release",

@@ -116,3 +116,27 @@ fn the_holds_and_waits_of_a_killed_process_last_until_it_was_last_seen() {
     assert_eq!(rows(Listing::Holds), ["2.9 s, b, peer 1, released", "≥ 2 s, a, peer 0, process ended"]);
     assert_eq!(rows(Listing::Waits), ["≥ 1.5 s, a, peer 0, process ended"]);
 }
+
+#[test]
+fn the_failed_calls_include_the_one_way_messages_that_are_known_to_be_lost() {
+    let jsonl = r#"
+        {"ts":1,"peer":0,"kind":"msg.send","msg":1,"to":1,"method":"Arrives"}
+        {"ts":2,"peer":1,"kind":"msg.recv","msg":1}
+        {"ts":3,"peer":0,"kind":"msg.send","msg":2,"to":1,"method":"Dropped"}
+        {"ts":4,"kind":"msg.drop","msg":2,"why":"queue full"}
+        {"ts":5,"peer":0,"kind":"msg.send","msg":3,"to":1,"method":"UnderWay"}
+        {"ts":6,"kind":"fault","what":"disconnect","peers":[1]}
+        {"ts":7,"peer":0,"kind":"msg.send","msg":4,"to":1,"method":"CutOff"}
+    "#;
+    assert_eq!(
+        table(jsonl, Listing::FailedCalls, &Wish::default(), Listing::FailedCalls.first_order()),
+        [", Dropped, peer 0, lost; queue full", ", CutOff, peer 0, lost; peer 1 was disconnected"]
+    );
+}
+
+#[test]
+fn the_failed_calls_are_all_that_got_no_reply() {
+    assert_eq!(longest_first(CALLS, Listing::FailedCalls), [SLOW, OPEN]);
+    let canceled = longest_first(&CALLS.replace("timeout", "cancelled"), Listing::FailedCalls);
+    assert_eq!(canceled, ["60 ns, Vote, peer 2, cancelled", OPEN]);
+}

@@ -6,7 +6,6 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use peerscope_detect::detect::registry::{DEADLOCK_CYCLE, DISTRIBUTED_DEADLOCK};
 use peerscope_report::report::verdicts::{self, TestResult};
 use peerscope_report::report::{FindingNote, Report};
 use peerscope_report::words::story::{Excerpt, Question, Stories, Story};
@@ -218,7 +217,7 @@ impl Loaded {
         let findings = &self.report.as_ref()?.findings;
         let chain = std::iter::once(finding).chain(self.chains.descendants(finding));
         let mut notes = chain.filter_map(|finding| findings.get(finding));
-        notes.find(|note| [DEADLOCK_CYCLE, DISTRIBUTED_DEADLOCK].contains(&note.detector))
+        notes.find(|note| note.is_deadlock())
     }
 
     /// Records that the check failed, so there will be no report.

@@ -1,13 +1,11 @@
-//! Classifies the outcome of each RPC request and reply: arrived, dropped, late, stale and so on. The timeline's arrows
-//! and their tooltips both use this classification.
+//! Splits the analyzer's fate of a call into the outcomes of its request and its replies, which are the timeline's arrows.
 //!
 //! A request counts as `Arrived` if it was answered, even if its receipt was not recorded. The caller accepts at most
-//! one reply: the first that was sent before the call returned. An error counts as a reply. Outcomes follow from the
-//! order of events, so a reply that was sent in time is never classified as late.
+//! one reply, which is the first.
 
 use peerscope_detect::facts::Rpc;
+use peerscope_report::words::answers::{Fate as Call, stale_terms};
 use peerscope_trace::model::{EventId, Trace};
-use peerscope_trace::value::Term;
 
 /// The outcome of a message. Worse outcomes compare greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -46,50 +44,29 @@ impl Fate {
     }
 }
 
-/// Returns the `rpc.return` event of the call, unless its outcome shows that there was no reply.
-pub fn answered_at(rpc: &Rpc<'_>) -> Option<EventId> {
-    rpc.return_.filter(|_| rpc.outcome.is_some_and(|outcome| !matches!(outcome, "timeout" | "dropped")))
-}
-
-/// The reply that the caller accepted.
-pub fn taken(rpc: &Rpc<'_>) -> Option<EventId> {
-    let came = answered_at(rpc).filter(|_| !rpc.ambiguous)?;
-    rpc.replies.iter().copied().find(|reply| *reply < came)
-}
-
-/// Returns the caller's term at the request and at the reply, if the second is higher. The request's term is the one in
-/// the message, or else the sender's own.
-pub fn stale_terms(trace: &Trace, rpc: &Rpc<'_>) -> Option<(Term, Term)> {
-    let now = trace.event(answered_at(rpc).filter(|_| !rpc.ambiguous)?).term()?;
-    let request_term = rpc.msg_term.or_else(|| trace.event(rpc.send?).term())?;
-    (now > request_term).then_some((request_term, now))
-}
-
-/// Classifies a request. `recv` is the event that received it, if any.
-pub fn of_request(rpc: &Rpc<'_>, recv: Option<EventId>) -> Fate {
-    match rpc.outcome {
+/// Classifies the request of a call with the fate `call`.
+pub fn of_request(rpc: &Rpc<'_>, call: Call) -> Fate {
+    match call {
         _ if rpc.ambiguous => Fate::Unknown,
         _ if !rpc.replies.is_empty() => Fate::Arrived,
-        Some("ok" | "error") => Fate::Arrived,
-        Some("dropped") if recv.is_none() => Fate::Dropped,
+        Call::Answered => Fate::Arrived,
+        Call::RequestLost | Call::Dropped if rpc.recvs.is_empty() => Fate::Dropped,
         _ => Fate::Unanswered,
     }
 }
 
 /// Returns the event that accepted `reply`, if any, and the reply's outcome.
-pub fn of_reply(trace: &Trace, rpc: &Rpc<'_>, reply: EventId) -> (Option<EventId>, Fate) {
-    if rpc.ambiguous {
-        return (None, Fate::Unknown);
-    }
-    if taken(rpc) == Some(reply) {
-        return (rpc.return_, of_answer(trace, rpc));
-    }
-    let fate = match (rpc.return_, rpc.outcome) {
-        (None, _) => Fate::Unanswered,
-        (Some(_), _) if answered_at(rpc).is_some() => Fate::NotTaken,
-        (Some(gave_up), _) if reply > gave_up => Fate::Late,
-        (Some(_), Some("dropped")) => Fate::Dropped,
-        (Some(_), _) => Fate::NotTaken,
+pub fn of_reply(trace: &Trace, rpc: &Rpc<'_>, call: Call, reply: EventId) -> (Option<EventId>, Fate) {
+    let is_after_return = rpc.return_.is_some_and(|end| end < reply);
+    let is_first = rpc.replies.first() == Some(&reply);
+    let fate = match call {
+        _ if rpc.ambiguous => Fate::Unknown,
+        Call::Answered if is_first && !is_after_return => return (rpc.return_, of_answer(trace, rpc)),
+        Call::Answered => Fate::NotTaken,
+        _ if is_after_return => Fate::Late,
+        Call::ReplyLost => Fate::Dropped,
+        _ if rpc.return_.is_none() => Fate::Unanswered,
+        _ => Fate::NotTaken,
     };
     (None, fate)
 }

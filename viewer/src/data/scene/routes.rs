@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use peerscope_detect::facts::{Facts, Rpc};
-
+use peerscope_report::words::answers::{Answers, answered_at};
 use peerscope_trace::model::{Event, EventId, MessageId, PeerId, Trace};
 use peerscope_trace::vocabulary::{Body, Kind};
 
@@ -19,8 +19,9 @@ type Ends = (Option<PeerId>, Option<PeerId>);
 pub(super) fn routes(facts: &Facts<'_>, times: Times<'_>) -> Vec<Route> {
     let trace = facts.trace();
     let mut legs = Collected::default();
-    facts.rpcs().all().for_each(|rpc| rpc_legs(trace, rpc, &mut legs));
-    one_way(trace, &mut legs);
+    let answers = Answers::new(facts, false);
+    facts.rpcs().all().for_each(|rpc| rpc_legs(trace, &answers, rpc, &mut legs));
+    one_way(trace, &answers, &mut legs);
     over_channels(facts, &mut legs);
     by_content(facts, &mut legs);
     legs.by_ends.into_iter().map(|(ends, legs)| route(ends, legs, times)).collect()
@@ -48,11 +49,12 @@ impl Collected {
 
 /// Adds the legs of an RPC. If a leg's start was not recorded, only its end is kept. If several calls share the id,
 /// receipts and replies cannot be matched, so each becomes a separate leg.
-fn rpc_legs(trace: &Trace, rpc: Rpc<'_>, legs: &mut Collected) {
+fn rpc_legs(trace: &Trace, answers: &Answers<'_, '_>, rpc: Rpc<'_>, legs: &mut Collected) {
+    let call = answers.fate(&rpc);
     let message = Message::Rpc(rpc.id);
     let there = (rpc.caller, rpc.callee);
     let mut request = |from: EventId, to: Option<EventId>| {
-        let fate = fate::of_request(&rpc, to);
+        let fate = fate::of_request(&rpc, call);
         legs.push(there, Leg { from, to, message, is_reply: false, fate });
     };
     match (rpc.send, rpc.recvs) {
@@ -68,11 +70,11 @@ fn rpc_legs(trace: &Trace, rpc: Rpc<'_>, legs: &mut Collected) {
         legs.push(back, Leg { from, to, message, is_reply: true, fate });
     };
     for answer in rpc.replies {
-        let (to, fate) = fate::of_reply(trace, &rpc, *answer);
+        let (to, fate) = fate::of_reply(trace, &rpc, call, *answer);
         reply(*answer, to, fate);
     }
-    if let Some(returned) =
-        rpc.return_.filter(|_| rpc.replies.is_empty() && rpc.outcome == Some("ok") && !rpc.ambiguous)
+    if rpc.replies.is_empty()
+        && let Some(returned) = answered_at(&rpc)
     {
         reply(returned, Some(returned), fate::of_answer(trace, &rpc));
     }
@@ -87,7 +89,7 @@ struct Trip {
 }
 
 /// Adds the legs of all one-way messages.
-fn one_way(trace: &Trace, legs: &mut Collected) {
+fn one_way(trace: &Trace, answers: &Answers<'_, '_>, legs: &mut Collected) {
     if trace.tables().messages.is_empty() {
         return;
     }
@@ -113,7 +115,8 @@ fn one_way(trace: &Trace, legs: &mut Collected) {
             }
         }
         if let (Some(send), 1) = (send, trips.len()) {
-            push(send.ends, send.event, None, Fate::Unanswered);
+            let is_lost = answers.is_lost_silently(send.ends.into(), send.event);
+            push(send.ends, send.event, None, if is_lost { Fate::Dropped } else { Fate::Unanswered });
         }
     }
 }

@@ -2,11 +2,12 @@
 //! RPC.
 
 use peerscope_detect::facts::{Facts, Rpc, Transfer};
+use peerscope_report::words::answers::{answered_at, stale_terms};
 use peerscope_trace::model::{EventId, MessageId, PeerId, RpcId, Trace};
 
 use super::names::{self, author, count, name};
 use super::{duration, rough_duration};
-use crate::data::scene::{Fate, Leg, Message, fate};
+use crate::data::scene::{Fate, Leg, Message};
 use crate::time::axis::Times;
 
 /// The maximum number of receipts, of replies and of uses that are listed for one RPC.
@@ -170,7 +171,7 @@ fn leg_fate(trace: &Trace, rpc: &Rpc<'_>, leg: Leg) -> String {
         Fate::Arrived if leg.to.is_none() => "its receipt was not recorded, but its reply was".into(),
         Fate::Arrived => "arrived in time".into(),
         Fate::Unknown => "several calls share this id: requests and replies cannot be matched".into(),
-        Fate::NotTaken if fate::answered_at(rpc).is_some() => "not received: the caller already had a reply".into(),
+        Fate::NotTaken if answered_at(rpc).is_some() => "not received: the caller already had a reply".into(),
         Fate::NotTaken => "sent in time, but not received".into(),
         Fate::StaleTerm => {
             let now = leg.to.and_then(|to| trace.event(to).term());
@@ -194,7 +195,7 @@ pub fn rpc_fate(facts: &Facts<'_>, id: RpcId) -> String {
     }
     let acted_on = !rpc.used.is_empty();
     match (rpc.return_, rpc.outcome) {
-        _ if let Some((request_term, now)) = fate::stale_terms(trace, &rpc) => {
+        _ if let Some((request_term, now)) = stale_terms(trace, &rpc) => {
             let used = if acted_on { ", and was acted on" } else { "" };
             format!("sent in term {request_term}, but the caller was in term {now} when the reply arrived: stale{used}")
         }

@@ -1,6 +1,7 @@
 //! Tests the labels, tooltips and event descriptions that the viewer generates for small example traces.
 
 use peerscope_detect::facts::Facts;
+use peerscope_report::words::answers::Answers;
 use peerscope_trace::model::{Dense, EventId, LockId, PeerId, RpcId, TaskId, Trace};
 use peerscope_trace::read::{Problem, ProblemKind};
 use peerscope_trace::testing::trace_from_jsonl;
@@ -216,7 +217,8 @@ fn reply_description_follows_the_outcome_of_the_call() {
         let trace = call_ending_with(&end);
         let facts = Facts::new(&trace, &[]);
         assert_eq!(rpc_fate(&facts, RpcId(0)), expected);
-        let (to, was) = fate::of_reply(&trace, &facts.rpcs().get(RpcId(0)), EventId(2));
+        let rpc = facts.rpcs().get(RpcId(0));
+        let (to, was) = fate::of_reply(&trace, &rpc, Answers::new(&facts, false).fate(&rpc), EventId(2));
         let description = leg_tooltip(&facts, times(&trace), Leg { to, fate: was, ..reply }).join("\n");
         let taken = if outcome == "timeout" { "sent in time, but not received" } else { "arrived in time" };
         assert!(description.contains(taken), "{description}");
@@ -228,7 +230,8 @@ fn reply_description_follows_the_outcome_of_the_call() {
         "#,
     );
     let facts = Facts::new(&trace, &[]);
-    let was = fate::of_request(&facts.rpcs().get(RpcId(0)), None);
+    let rpc = facts.rpcs().get(RpcId(0));
+    let was = fate::of_request(&rpc, Answers::new(&facts, false).fate(&rpc));
     let request = Leg { from: EventId(0), is_reply: false, fate: was, ..reply };
     let description = leg_tooltip(&facts, times(&trace), request).join("\n");
     assert!(description.contains("its receipt was not recorded, but its reply was"), "{description}");

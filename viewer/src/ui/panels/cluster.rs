@@ -41,7 +41,7 @@ struct Column {
 const COLUMNS: [Column; 6] = [
     Column { heading: "peer", usual: "peer", least_width: 0.0, text: |row| names::name(&row.name) },
     Column { heading: "role", usual: "candidate, cut off", least_width: 0.0, text: role },
-    Column { heading: "term", usual: "term", least_width: 0.0, text: |row| number(term(row)) },
+    Column { heading: "term", usual: "term", least_width: 0.0, text: |row| row.shown_term(term(row)) },
     Column {
         heading: "vote",
         usual: "vote",
@@ -87,7 +87,8 @@ fn title(cluster: &ClusterState, state: &State, loaded: &Loaded) -> String {
         Some(at) => short_moment(loaded.scene.moment(trace, at), loaded),
         None => short_time(cluster.event, loaded),
     };
-    format!("Cluster{} at {time}", name.unwrap_or_default())
+    let doubt = if cluster.is_uncertain() { ": events are missing, may be out of date" } else { "" };
+    format!("Cluster{} at {time}{doubt}", name.unwrap_or_default())
 }
 
 /// Paints the columns beside the logs from the left of `area`, and returns where they end.
@@ -102,7 +103,11 @@ fn variables(ui: &Ui, cluster: &ClusterState, area: Rect, trace: &Trace) -> f32 
         put(ui, heading, column.heading, palette.text_weak());
         for (number, row) in cluster.rows.iter().enumerate() {
             let is_leader = column.heading == "role" && row.role.as_deref() == Some("leader") && !is_down(row);
-            let color = if is_leader { palette.accent() } else { palette.text() };
+            let color = match (row.is_uncertain, is_leader) {
+                (true, _) => palette.text_weak(),
+                (false, true) => palette.accent(),
+                (false, false) => palette.text(),
+            };
             put(ui, row_of(heading, number), &(column.text)(row), color);
         }
         x += width + GAP;
@@ -173,5 +178,6 @@ fn describe(row: &Row, trace: &Trace) -> String {
         let stale = if disk.is_stale { " (differs from memory)" } else { "" };
         format!("persisted term {term}, vote {vote} and last index {last}{stale}")
     }));
-    format!("{}: {}", names::peer(trace, row.peer), parts.join(", "))
+    let doubt = if row.is_uncertain { "; events are missing, so these values may be out of date" } else { "" };
+    format!("{}: {}{doubt}", names::peer(trace, row.peer), parts.join(", "))
 }

@@ -19,11 +19,22 @@ use self::finding::Proof;
 use super::focus;
 use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
+use crate::data::lane::{Look, Subject};
 use crate::time::clock::Clock;
 use crate::ui::latest::Latest;
 
-/// The selected event, the selected log index and the clock.
-type Question = (EventId, Option<u64>, Clock);
+/// What the user has clicked, which has selected an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Clicked {
+    Event,
+    /// The log entry at this index.
+    Index(u64),
+    /// A period without a leader, with the event that ends it.
+    Gap(Option<EventId>),
+}
+
+/// The selected event, what was clicked, and the clock.
+type Question = (EventId, Clicked, Clock);
 /// The latest answers, kept between frames.
 type Kept = Arc<Mutex<Latest<Question, Vec<Answer>>>>;
 
@@ -44,11 +55,11 @@ fn of_event(ui: &mut Ui, event: EventId, state: &State, loaded: &Loaded, command
         let subject = Id::unique(("statement", event, &step.src));
         return scrolled(ui, subject, |ui| statement::show(ui, &step, event, loaded, commands));
     }
-    let index = state.selected_index();
+    let clicked = clicked(event, state, loaded);
     // An outline has too few events to answer from.
-    let answers = if loaded.is_outline() { Some(Arc::default()) } else { answers(ui, event, index, loaded) };
+    let answers = if loaded.is_outline() { Some(Arc::default()) } else { answers(ui, event, clicked, loaded) };
     let Some(answers) = answers else { return drop(ui.weak("Computing the answer…")) };
-    scrolled(ui, Id::unique(("event", event, index)), |ui| {
+    scrolled(ui, Id::unique(("event", event, clicked)), |ui| {
         ui.scope(|ui| answer::show(ui, &answers, loaded, commands));
         if !answers.is_empty() {
             ui.separator();
@@ -57,16 +68,30 @@ fn of_event(ui: &mut Ui, event: EventId, state: &State, loaded: &Loaded, command
     });
 }
 
-/// Returns the answers about `event`, or about the log `index` in its cluster, once they are computed.
-fn answers(ui: &Ui, event: EventId, index: Option<u64>, loaded: &Loaded) -> Option<Arc<Vec<Answer>>> {
-    let question = (event, index, loaded.scene.clock());
+fn clicked(event: EventId, state: &State, loaded: &Loaded) -> Clicked {
+    if let Some(index) = state.selected_index() {
+        return Clicked::Index(index);
+    }
+    let lane = state.lane.and_then(|lane| loaded.scene.lanes.get(lane)).filter(|lane| lane.subject == Subject::Leaders);
+    let tracks = lane.into_iter().flat_map(|lane| &lane.tracks);
+    let mut blocks = tracks.flat_map(|track| (0..track.len()).map(|index| track.block(index)));
+    match blocks.find(|block| block.begin == event) {
+        Some(block) if block.look == Look::NoLeader => Clicked::Gap(block.end),
+        _ => Clicked::Event,
+    }
+}
+
+/// Returns the answers about what was clicked, once they are computed.
+fn answers(ui: &Ui, event: EventId, clicked: Clicked, loaded: &Loaded) -> Option<Arc<Vec<Answer>>> {
+    let question = (event, clicked, loaded.scene.clock());
     let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Kept>(Id::unique("answers"))));
     let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
     let (answered, answers) = kept.of(ui.ctx(), &loaded.run, question, move |facts| {
         let answers = Answers::new(facts, question.2 == Clock::Simulated);
-        match index.zip(facts.trace().event(event).peer()) {
-            Some((index, peer)) => answers.about_index(peer, index),
-            None => answers.about(event),
+        match (clicked, facts.trace().event(event).peer()) {
+            (Clicked::Index(index), Some(peer)) => answers.about_index(peer, index),
+            (Clicked::Gap(end), _) => Vec::from_iter(answers.about_gap(event, end)),
+            _ => answers.about(event),
         }
     })?;
     (answered == question).then_some(answers)

@@ -37,7 +37,7 @@ impl Topic {
         match self {
             Topic::Calls => &[
                 (Page::Table(Listing::Calls), "All", "How long each RPC and each span took"),
-                (Page::Table(Listing::FailedCalls), "Failed", "The RPCs that got no reply, and why"),
+                (Page::Table(Listing::FailedCalls), "Failed", "The unanswered RPCs and lost messages, and why"),
                 (Page::Histograms, "Histogram", "The distribution of the durations of RPCs"),
             ],
             Topic::Locks => &[
@@ -177,7 +177,12 @@ fn summary(listing: Listing, durations: &Durations) -> String {
         Listing::Holds => "hold",
         Listing::Waits => "wait",
     };
-    let all = names::count(durations.rows.len(), thing);
+    let messages = names::count(durations.lost_messages, "lost message");
+    let all = match (durations.rows.len() - durations.lost_messages, durations.lost_messages) {
+        (others, 0) => names::count(others, thing),
+        (0, _) => messages,
+        (others, _) => format!("{}, {messages}", names::count(others, thing)),
+    };
     match durations.unfinished {
         0 => all,
         unfinished => format!("{all}, {} unfinished", names::grouped(unfinished)),

@@ -37,6 +37,8 @@ pub struct Row {
     pub fault: Option<&'static str>,
     /// The end of its process, if that is why it is stopped.
     pub ending: Option<Ending>,
+    /// Whether events of it may be missing by then, so that its values are only the last that were read.
+    pub is_uncertain: bool,
     /// Its role.
     pub role: Option<String>,
     /// `currentTerm`.
@@ -101,6 +103,11 @@ pub enum Cell {
 }
 
 impl ClusterState {
+    /// Whether any row is uncertain.
+    pub fn is_uncertain(&self) -> bool {
+        self.rows.iter().any(|row| row.is_uncertain)
+    }
+
     /// Whether the entries at the divergence have the same term, so that only their commands differ.
     pub fn diverges_within_term(&self) -> bool {
         self.columns.iter().position(|column| Some(column.first) == self.divergence).is_some_and(|column| {
@@ -161,6 +168,16 @@ impl Row {
     /// The headings of [`Row::fields`].
     pub const HEADINGS: [&str; 9] = ["peer", "role", "term", "vote", "commit", "applied", "next", "match", "persisted"];
 
+    /// The term, or `-` for none. It is followed by `?` if the row is uncertain.
+    pub fn shown_term(&self, term: Option<u64>) -> String {
+        match (term, self.is_uncertain) {
+            (Some(term), false) => term.to_string(),
+            (Some(term), true) => format!("{term}?"),
+            (None, false) => "-".into(),
+            (None, true) => "?".into(),
+        }
+    }
+
     /// The values beside the log, with `-` for none. The last is `TERM/VOTE/LAST INDEX`, followed by `*` if it is
     /// stale.
     pub fn fields(&self) -> [String; 9] {
@@ -171,8 +188,9 @@ impl Row {
             let stale = if disk.is_stale { "*" } else { "" };
             format!("{}/{}/{}{stale}", text(&disk.term), text(&disk.vote), text(&disk.last_index))
         });
-        let [term, commit, applied, next, matched] =
-            [&self.term, &self.commit, &self.applied, &self.next_index, &self.match_index].map(text);
+        let term = self.shown_term(self.term);
+        let [commit, applied, next, matched] =
+            [&self.commit, &self.applied, &self.next_index, &self.match_index].map(text);
         [self.name.clone(), text(&self.role), term, text(&self.vote), commit, applied, next, matched, text(&persisted)]
     }
 }

@@ -37,7 +37,10 @@ impl<'t> SlowWaits<'t> {
         let mut slow = SlowWaits { records: FxHashMap::default(), of_task: FxHashMap::default(), external };
         for wait in waits {
             slow.of_task.entry(wait.task).or_default().push(wait);
-            let Some(end) = wait.end.filter(|_| !slow.has_expired(trace, &wait)) else { continue };
+            let Some(end) = wait.end else { continue };
+            if slow.has_expired(trace, &wait) {
+                continue;
+            }
             let records = slow.records.entry(trace.event(wait.begin).src()).or_default();
             let length = trace.ts(end).saturating_sub(trace.ts(wait.begin));
             if records.last().is_none_or(|(_, longest)| length > *longest) {

@@ -29,6 +29,8 @@ pub(crate) struct Losses {
     damage: FxHashMap<SourceId, Damage>,
     /// Files that lack only their end.
     torn: Vec<SourceId>,
+    /// By peer: the event from which on its history may have gaps.
+    incomplete_from: FxHashMap<PeerId, EventId>,
 }
 
 /// The parts of one file that could not be read.
@@ -88,7 +90,30 @@ impl Losses {
             .filter(|problem| problem.kind == ProblemKind::Truncated)
             .filter_map(|problem| problem.source)
             .collect();
+        losses.incomplete_from = losses.first_gaps(trace);
         losses
+    }
+
+    fn first_gaps(&self, trace: &Trace) -> FxHashMap<PeerId, EventId> {
+        let scopes = trace.base_scopes().iter().filter(|scope| self.are_in(scope.source));
+        let writers = BTreeSet::from_iter(scopes.filter_map(|scope| Some((scope.source, scope.peer?))));
+        let last_of = |file: &SourceId| Some((*file, trace.events().rfind(|event| event.source() == *file)?.id()));
+        let torn_at = FxHashMap::from_iter(self.torn.iter().filter_map(last_of));
+        let mut first = FxHashMap::default();
+        for (file, peer) in writers {
+            let concerns_peer = |lost: &&EventId| trace.event(**lost).peer().is_none_or(|own| own == peer);
+            let placed = self.all.get(&file).and_then(|all| all.iter().find(concerns_peer));
+            let gaps = [placed, self.unplaced.get(&file), torn_at.get(&file), first.get(&peer)];
+            if let Some(gap) = gaps.into_iter().flatten().min().copied() {
+                first.insert(peer, gap);
+            }
+        }
+        first
+    }
+
+    /// Whether `peer` may have changed its state up to `event`, or right after it, in events that are missing.
+    pub(crate) fn may_hide_state(&self, peer: PeerId, event: EventId) -> bool {
+        self.incomplete_from.get(&peer).is_some_and(|since| *since <= event)
     }
 
     /// The peers that may be missing events at `event`; none unless it reports a loss.

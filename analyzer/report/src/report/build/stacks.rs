@@ -17,7 +17,7 @@ pub(super) fn add(trace: &Trace, stacks: &Stacks<'_>, excerpts: &mut Excerpts, n
     for mut witness in std::mem::take(&mut note.witnesses) {
         let event = EventId(witness.event);
         witness.text += &called_from(stacks.callers(event));
-        let stack = stacks.after(event).filter(|_| is_hang);
+        let stack = if is_hang { stacks.after(event) } else { None };
         let reached = stack.and_then(|stack| Some((stack, *stack.lines.first()?))).map(|(stack, line)| WitnessNote {
             text: format!("{} {}{}", Words(trace).author(event), stack.state(), stack.called_from()),
             kind: "stack".into(),

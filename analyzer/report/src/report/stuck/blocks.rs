@@ -137,7 +137,7 @@ fn heading(facts: &Facts<'_>, graph: &WaitGraph, root: Root, from_slots: bool) -
         Root::Standstill => "no recorded task can end these waits".into(),
         // The slots have no history, so the request may have been received and its reply lost.
         Root::NotHandled(_) if from_slots => "waiting for replies to requests that no task is handling".into(),
-        Root::NotHandled(_) => "waiting for replies to requests that were not received".into(),
+        Root::NotHandled(_) => "waiting for replies to requests that have not been received".into(),
         Root::Unknown => "waiting for a task that the trace does not identify".into(),
         Root::Running(task) if graph.of(task).is_some() => "waiting for a task that has ended".into(),
         Root::Running(task) => {

@@ -10,6 +10,8 @@ use super::{StuckReport, TaskNote};
 pub(crate) struct Group<'r> {
     pub(crate) title: String,
     pub(crate) is_hung: bool,
+    /// Whether its tasks wait for each other.
+    pub(crate) is_cycle: bool,
     pub(crate) tasks: Vec<Listed<'r>>,
 }
 
@@ -38,7 +40,7 @@ impl StuckReport {
             if let Some(cycle) = cycle.as_mut().filter(|cycle| cycle.is_hung) {
                 cycle.title.insert_str(0, "deadlock ");
             }
-            groups.extend(cycle);
+            groups.extend(cycle.map(|cycle| Group { is_cycle: true, ..cycle }));
             groups.extend(group(others, &notes(&block.blocked)));
         }
         let dumped = Vec::from_iter(self.goroutines(true).filter(|note| !note.daemon));
@@ -66,5 +68,10 @@ fn group<'r>(title: &str, notes: &[&'r TaskNote]) -> Option<Group<'r>> {
         (note.peer.clone(), note.place().to_owned(), (!note.holds.is_empty()).then_some(note.event))
     });
     let is_hung = notes.iter().any(|note| note.outlook == Outlook::Hung);
-    (!notes.is_empty()).then(|| Group { title: title.into(), is_hung, tasks: folded.into_iter().map(listed).collect() })
+    (!notes.is_empty()).then(|| Group {
+        title: title.into(),
+        is_hung,
+        is_cycle: false,
+        tasks: folded.into_iter().map(listed).collect(),
+    })
 }

@@ -64,7 +64,7 @@ cycle: 2 tasks of peers 0 and 1 wait for each other
 blocked by the cycle
   task 3 of peer 1 waits for lock `a` of peer 0, held by task 1 of peer 0, since 5.000 ms at bank.rs:9
 
-waiting for replies to requests that were not received
+waiting for replies to requests that have not been received
   task 4 of peer 1 waits for the Audit reply from peer 0, since 6.000 ms at bank.rs:20
 
 sleeping, waiting with a timeout, or blocked by such a task

@@ -135,7 +135,7 @@ impl Digest<'_> {
     fn leading<'g>(&self, groups: &'g [Group]) -> Option<&'g Group> {
         let note = &self.report.findings[self.finding];
         let is_unexplained = note.detector == TEST_FAILED && note.caused_by.is_empty();
-        groups.iter().find(|group| group.precedes_failure).filter(|_| is_unexplained && self.names_others)
+        if is_unexplained && self.names_others { groups.iter().find(|group| group.precedes_failure) } else { None }
     }
 
     fn is_new(&self, sentence: &str) -> bool {

@@ -3,7 +3,7 @@
 use peerscope_detect::facts::Rpc;
 use peerscope_trace::model::{EventId, PeerId, RpcId};
 
-use super::{Answer, Answers, Delivery, Fate, Part, Tone};
+use super::{Answer, Answers, Delivery, Fate, Part, Tone, answered_at, stale_terms};
 use crate::words::message::all_fields;
 use crate::words::names::{self, MAX_TEXT, safe};
 
@@ -22,14 +22,16 @@ impl Answers<'_, '_> {
         }
         let arguments = self.content([rpc.send, rpc.recvs.first().copied()]);
         answer.add("arguments", [arguments.unwrap_or_else(|| Part::faint("not recorded"))]);
-        let returned = rpc.return_.filter(|_| delivery.fate == Fate::Answered);
+        let returned = answered_at(&rpc);
         // The replies to a duplicated request may differ, and only the caller knows which one arrived.
-        let replied = rpc.replies.first().copied().filter(|_| rpc.replies.len() == 1 || returned.is_none());
+        let is_one_of_several = rpc.replies.len() > 1 && returned.is_some();
+        let replied = if is_one_of_several { None } else { rpc.replies.first().copied() };
         let missing = if delivery.fate == Fate::RequestLost { "none" } else { "not recorded" };
         answer.add("reply", [self.content([replied, returned]).unwrap_or_else(|| Part::faint(missing))]);
         answer.add("steps", self.steps(&rpc, &delivery));
-        if let Some(staleness) = self.staleness(&rpc).filter(|_| returned.is_some()) {
-            answer.add("late", [staleness]);
+        if let Some((then, now)) = stale_terms(self.facts.trace(), &rpc) {
+            let text = format!("the caller had moved from term {} to {}", then.0, now.0);
+            answer.add("late", [Part::new(text, returned)]);
         }
         answer
     }
@@ -89,13 +91,5 @@ impl Answers<'_, '_> {
         let mut steps = Vec::from_iter(steps.into_iter().filter_map(|(what, at)| Some(Part::timed(what, at?))));
         steps.sort_by_key(|step| step.event);
         steps
-    }
-
-    /// Says that the caller was in a later term when the call returned, if it was.
-    fn staleness(&self, rpc: &Rpc<'_>) -> Option<Part> {
-        let trace = self.facts.trace();
-        let now = trace.event(rpc.return_?).term()?;
-        let then = rpc.msg_term.or_else(|| trace.event(rpc.send?).term())?;
-        (now > then).then(|| Part::new(format!("the caller had moved from term {} to {}", then.0, now.0), rpc.return_))
     }
 }

@@ -1,6 +1,7 @@
 //! Decides how far a call or a one-way message got, and why it got no further.
 
 use peerscope_detect::facts::Rpc;
+use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::{EventId, PeerId, RpcId, Trace};
 
@@ -99,61 +100,103 @@ impl Delivery {
         }
         self.causes.iter().map(|cause| Part::new(cause.describe(trace), cause.event())).collect()
     }
+}
 
-    /// A message that cannot have arrived is `lost`, whatever its sender has recorded. Otherwise it has the `other` fate.
-    fn lost_if_certain(causes: Vec<Cause>, lost: Fate, other: Fate) -> Delivery {
-        if causes.iter().any(|cause| cause.is_certain()) {
-            Delivery { fate: lost, causes }
-        } else {
-            Delivery::of(other)
-        }
-    }
+/// Returns the event at which the caller got a reply. A handler's error is a reply too.
+pub fn answered_at(rpc: &Rpc<'_>) -> Option<EventId> {
+    let end = rpc.return_?;
+    let has_reply = match rpc.outcome {
+        None | Some("ok") => true,
+        Some("error") => rpc.replies.iter().any(|reply| *reply < end),
+        Some(_) => false,
+    };
+    (has_reply && !rpc.ambiguous).then_some(end)
+}
+
+/// Returns the caller's term at the request and at the reply, if the second is higher. The request's term is the one in
+/// the message, or else the sender's own.
+pub fn stale_terms(trace: &Trace, rpc: &Rpc<'_>) -> Option<(Term, Term)> {
+    let now = trace.event(answered_at(rpc)?).term()?;
+    let then = rpc.msg_term.or_else(|| trace.event(rpc.send?).term())?;
+    (now > then).then_some((then, now))
 }
 
 impl<'t> Answers<'_, 't> {
-    /// Returns how far a call got.
+    /// Returns how far a call got, and why.
     pub fn delivery(&self, rpc: RpcId) -> Delivery {
         let rpc = self.facts.rpcs().get(rpc);
+        let fate = self.fate(&rpc);
+        let ends = [rpc.caller, rpc.callee];
+        let causes = |sent: EventId| self.network().causes(ends, self.facts.trace().event(sent), rpc.return_);
+        let outage = |begin: EventId| Vec::from_iter(self.network().later_outage(ends, begin, rpc.return_));
+        let causes = match fate {
+            Fate::RequestLost | Fate::Dropped => rpc.send.map(causes),
+            Fate::ReplyLost => rpc.replies.first().copied().map(causes),
+            Fate::NotReplied => rpc.first_step().map(outage),
+            _ => None,
+        };
+        Delivery { fate, causes: causes.unwrap_or_default() }
+    }
+
+    /// Returns how far a call got. It looks at the faults only if the call's own events leave that open.
+    pub fn fate(&self, rpc: &Rpc<'_>) -> Fate {
         match (rpc.return_, rpc.outcome) {
-            _ if rpc.ambiguous => Delivery::of(Fate::Unknown),
-            (Some(_), None | Some("ok")) => Delivery::of(Fate::Answered),
-            (Some(end), Some("error")) if rpc.replies.iter().any(|reply| *reply < end) => Delivery::of(Fate::Answered),
-            (Some(_), Some("error")) => Delivery::of(Fate::Failed),
-            (Some(_), Some("cancelled")) => Delivery::of(Fate::Canceled),
-            (Some(_), Some("dropped" | "timeout")) => self.without_reply(&rpc),
-            (None, _) if self.shows(rpc.caller, Kind::RpcReturn) || rpc.replies.is_empty() => self.without_reply(&rpc),
-            _ => Delivery::of(Fate::Unknown),
+            _ if rpc.ambiguous => Fate::Unknown,
+            _ if answered_at(rpc).is_some() => Fate::Answered,
+            (Some(_), Some("error")) if self.cannot_have_arrived(rpc) => Fate::RequestLost,
+            (Some(_), Some("error")) => Fate::Failed,
+            (Some(_), Some("cancelled")) => Fate::Canceled,
+            (Some(_), Some("dropped" | "timeout")) => self.without_reply(rpc),
+            (None, _) if rpc.replies.is_empty() || self.shows(rpc.caller, Kind::RpcReturn) => self.without_reply(rpc),
+            _ => Fate::Unknown,
         }
     }
 
-    fn without_reply(&self, rpc: &Rpc<'_>) -> Delivery {
-        let ends = [rpc.caller, rpc.callee];
-        let causes = |sent: EventId| self.network().causes(ends, self.facts.trace().event(sent), rpc.return_);
+    /// Whether the request has no receive, and a fault lay between its ends. A refused connection is such an error.
+    fn cannot_have_arrived(&self, rpc: &Rpc<'_>) -> bool {
+        let is_unseen = rpc.recvs.is_empty() && rpc.replies.is_empty();
+        is_unseen && rpc.send.is_some_and(|send| self.network().separates([rpc.caller, rpc.callee], send))
+    }
+
+    fn without_reply(&self, rpc: &Rpc<'_>) -> Fate {
         let is_dropped = rpc.outcome == Some("dropped");
         let undecided = if rpc.return_.is_some() { Fate::TimedOut } else { Fate::Pending };
-        let lost = |sent: EventId, fate: Fate| match is_dropped {
-            true => Delivery { fate, causes: causes(sent) },
-            false => Delivery::lost_if_certain(causes(sent), fate, undecided),
-        };
+        // A message that cannot have arrived is lost, whatever its sender has recorded.
+        let is_lost = |sent: EventId| is_dropped || self.network().separates([rpc.caller, rpc.callee], sent);
+        let lost = |sent: EventId, fate: Fate| if is_lost(sent) { fate } else { undecided };
         let timely_reply = rpc.replies.first().filter(|reply| rpc.return_.is_none_or(|end| **reply < end));
         match (rpc.send, rpc.recvs.first(), timely_reply) {
             (_, _, Some(reply)) => lost(*reply, Fate::ReplyLost),
-            (_, Some(_), None) if rpc.return_.is_none() => Delivery::of(Fate::Pending),
-            (_, Some(recv), None) if self.shows(rpc.callee, Kind::RpcReply) => {
-                let outage = self.network().later_outage(ends, rpc.send.unwrap_or(*recv), rpc.return_);
-                Delivery { fate: Fate::NotReplied, causes: Vec::from_iter(outage) }
-            }
+            (_, Some(_), None) if rpc.return_.is_none() => Fate::Pending,
+            (_, Some(_), None) if self.shows(rpc.callee, Kind::RpcReply) => Fate::NotReplied,
             (Some(send), None, None) if rpc.replies.is_empty() && self.shows(rpc.callee, Kind::RpcRecv) => {
                 lost(send, Fate::RequestLost)
             }
             (Some(send), ..) => lost(send, Fate::Dropped),
-            (None, ..) => Delivery::of(if is_dropped { Fate::Dropped } else { undecided }),
+            (None, ..) if is_dropped => Fate::Dropped,
+            (None, ..) => undecided,
         }
+    }
+
+    /// Whether the one-way message that left at `send`, and that has no other event, is known to be lost.
+    pub fn is_lost_silently(&self, ends: Ends, send: EventId) -> bool {
+        self.shows(ends[1], Kind::MsgRecv) && self.network().separates(ends, send)
+    }
+
+    /// Returns the one-way messages that are known to be lost, each with its first event and its ends.
+    pub fn lost_messages(&self) -> impl Iterator<Item = (EventId, Ends, Delivery)> {
+        let unreceived = self.messages().iter().filter(|message| message.recv.is_none());
+        let fates = unreceived.map(|message| (message.first, self.ends_of(message), self.delivery_of(message)));
+        fates.filter(|(.., delivery)| delivery.is_lost())
+    }
+
+    fn messages(&self) -> &[Message<'t>] {
+        self.messages.get_or_init(|| messages(self.facts))
     }
 
     /// Returns the one-way message that `event` sends, receives or drops.
     pub(crate) fn message_at(&self, event: EventId) -> Option<&Message<'t>> {
-        let all = self.messages.get_or_init(|| messages(self.facts));
+        let all = self.messages();
         let earlier = &all[..all.partition_point(|message| message.first <= event)];
         earlier.iter().rfind(|message| [message.send, message.recv, message.drop].contains(&Some(event)))
     }
@@ -174,8 +217,8 @@ impl<'t> Answers<'_, 't> {
                 Delivery { fate: Fate::Lost, causes: vec![Cause::Recorded(drop)] }
             }
             (None, Some(drop)) => Delivery { fate: Fate::Lost, causes: causes(drop) },
-            (None, None) if !message.is_guess && self.shows(ends[1], Kind::MsgRecv) => {
-                Delivery::lost_if_certain(causes(message.first), Fate::Lost, Fate::Unknown)
+            (None, None) if !message.is_guess && self.is_lost_silently(ends, message.first) => {
+                Delivery { fate: Fate::Lost, causes: causes(message.first) }
             }
             (None, None) => Delivery::of(Fate::Unknown),
         }

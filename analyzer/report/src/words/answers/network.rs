@@ -1,6 +1,7 @@
 //! Finds the faults that were in force while a message was under way.
 //!
-//! Few networks record why they drop a message, so a cause is a fact about the network at that time.
+//! Few networks record why they drop a message, so a cause is a fact about the network at that time. A fault that only
+//! can lose a message is named if the trace rules out the others, which it does only for the links within a cluster.
 
 use peerscope_detect::facts::{Outage, OutageKind, PeerStates, outages};
 use peerscope_format::vocabulary::{Fault, Kind};
@@ -35,11 +36,6 @@ impl Cause {
         }
     }
 
-    /// Whether no message can get past it.
-    pub(super) fn is_certain(self) -> bool {
-        matches!(self, Cause::Outage(_) | Cause::Partition(_) | Cause::Recorded(_))
-    }
-
     pub(super) fn describe(self, trace: &Trace) -> String {
         match self {
             Cause::Outage(it) => format!("{} was {}", names::peer(trace, it.peer), it.kind.name()),
@@ -56,7 +52,7 @@ impl Cause {
 }
 
 /// The sender and the receiver of a message. An end that is not a known peer is `None`.
-pub(super) type Ends = [Option<PeerId>; 2];
+pub type Ends = [Option<PeerId>; 2];
 
 /// The faults of one run.
 pub(super) struct Network<'t> {
@@ -99,11 +95,19 @@ impl<'t> Network<'t> {
         if !barriers.is_empty() {
             return barriers;
         }
-        let life = sent.peer().filter(|_| sent.head().says_incarnation).map(|peer| (peer, sent.incarnation()));
-        if let Some(stop) = life.and_then(|life| self.stops.get(&life)).filter(|stop| **stop < sent.id()) {
+        let stop = sent.peer().and_then(|peer| self.stops.get(&(peer, sent.incarnation())));
+        if let Some(stop) = stop.filter(|stop| sent.head().says_incarnation && **stop < sent.id()) {
             return vec![Cause::Killed(*stop)];
         }
+        if !is_within_cluster(sent.trace(), ends) {
+            return Vec::new();
+        }
         self.lossy(ends, sent).into_iter().chain(self.later_outage(ends, sent.id(), until)).collect()
+    }
+
+    /// Whether no message can get from one end to the other right after `event`.
+    pub(super) fn separates(&self, ends: Ends, event: EventId) -> bool {
+        !self.barriers(ends, event).is_empty()
     }
 
     /// Returns what separates the ends right after `event`.
@@ -118,6 +122,10 @@ impl<'t> Network<'t> {
             causes.extend(one.max(other).map(Cause::Partition));
         }
         causes
+    }
+
+    pub(super) fn outages_of(&self, peer: PeerId) -> &[Outage] {
+        &self.outages[peer.index()]
     }
 
     pub(super) fn outage_at(&self, peer: PeerId, event: EventId) -> Option<Outage> {
@@ -137,7 +145,7 @@ impl<'t> Network<'t> {
             let all = &self.outages[peer.index()];
             let later = all[all.partition_point(|outage| outage.begin <= sent)..].iter();
             let mut during = later.take_while(|outage| Some(outage.begin) < until);
-            during.find(|outage| concerns(outage, ends) && !self.barriers(ends, outage.begin).is_empty())
+            during.find(|outage| concerns(outage, ends) && self.separates(ends, outage.begin))
         };
         let first = ends.into_iter().flatten().filter_map(of_end).min_by_key(|outage| outage.begin)?;
         Some(Cause::LaterOutage(*first))
@@ -161,4 +169,11 @@ impl<'t> Network<'t> {
 /// Whether `outage` can affect a message between `ends`. A tester connects its clients apart from the peers.
 fn concerns(outage: &Outage, ends: Ends) -> bool {
     outage.kind == OutageKind::Down || ends.iter().all(Option::is_some)
+}
+
+/// Whether both ends are peers of one cluster. A tester cuts the links of a client, or to another cluster, without a
+/// record.
+fn is_within_cluster(trace: &Trace, ends: Ends) -> bool {
+    let [Some(sender), Some(receiver)] = ends else { return false };
+    trace.peers().scope(sender) == trace.peers().scope(receiver)
 }

@@ -17,7 +17,7 @@ impl Answers<'_, '_> {
     pub(super) fn about_test(&self, event: Event<'_>) -> Option<Answer> {
         match event.kind()? {
             // An injection holds up one task, and leaves the network as it is.
-            Kind::Fault if !is_injection(event) => Some(self.about_fault(event)),
+            Kind::Fault if !is_injection(event) => Some(self.about_fault(whole_change(event))),
             Kind::SpanEnter | Kind::SpanExit if event.topic() == Some("tester") => self.about_step(event),
             _ => None,
         }
@@ -53,7 +53,7 @@ impl Answers<'_, '_> {
         let mut outages = Vec::from_iter(peers.filter_map(|peer| self.network().outage_at(peer, fault.id())));
         outages.sort_by_key(|outage| trace.peers().id(outage.peer));
         let is_next = |it: &Event<'_>| it.id() > fault.id() && it.test() == fault.test() && !is_injection(*it);
-        let next = trace.events_of(&[Kind::Fault]).find(is_next).map(Event::id);
+        let next = trace.events_of(&[Kind::Fault]).find(is_next).map(|next| whole_change(next).id());
 
         let names = Vec::from_iter(outages.iter().map(|outage| names::peer(trace, outage.peer)));
         let who = match names.len() {
@@ -82,4 +82,20 @@ impl Answers<'_, '_> {
         }
         answer
     }
+}
+
+/// Returns the partition that `fault` is the first half of, or else `fault`. A new partition is recorded as a `connect`
+/// of its larger side, and then a `partition` of the smaller one.
+fn whole_change(fault: Event<'_>) -> Event<'_> {
+    let trace = fault.trace();
+    let is = |event: Event<'_>, what: &str| event.kind() == Some(Kind::Fault) && event.field("what") == Some(what);
+    match trace.next_in_line(fault.id()).map(|next| trace.event(next)) {
+        Some(next) if is(fault, "connect") && is(next, "partition") && has_both_sides(next) => next,
+        _ => fault,
+    }
+}
+
+/// Only a tester that sets the whole network at once records both sides, as the `detail`.
+fn has_both_sides(partition: Event<'_>) -> bool {
+    partition.record().field("detail").is_some()
 }

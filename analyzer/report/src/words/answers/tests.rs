@@ -38,7 +38,7 @@ const FAILED_ELECTION: &str = r#"
     {"ts":4,"peer":5,"term":3,"kind":"log.append","first":1,"entries":[{"term":3}]}
     {"ts":10,"peer":1,"term":4,"kind":"role","role":"candidate"}
     {"ts":11,"peer":1,"term":4,"kind":"rpc.send","rpc":0,"to":0,"method":"RequestVote","msg_term":4}
-    {"ts":12,"peer":1,"term":4,"kind":"rpc.send","rpc":2,"to":2,"method":"RequestVote","msg_term":4,"Extra":"x"}
+    {"ts":12,"peer":1,"term":4,"kind":"rpc.send","rpc":2,"to":2,"method":"RequestVote","msg_term":4,"Extra":"x","digest":7}
     {"ts":13,"peer":1,"term":4,"kind":"rpc.send","rpc":3,"to":3,"method":"RequestVote","msg_term":4}
     {"ts":14,"peer":1,"term":4,"kind":"rpc.send","rpc":4,"to":4,"method":"RequestVote","msg_term":4}
     {"ts":15,"peer":1,"term":4,"kind":"rpc.send","rpc":5,"to":5,"method":"RequestVote","msg_term":4,"last_index":0,"last_term":0}
@@ -180,6 +180,28 @@ fn the_network_is_not_blamed_for_a_request_of_a_killed_incarnation() {
 }
 
 #[test]
+fn the_network_is_not_blamed_for_a_link_that_a_tester_cuts_without_a_record() {
+    let why = |caller: &str, before: &str, during: &str| {
+        let events = format!(
+            r#"
+            {{"ts":1,"kind":"fault","what":"drop"}}
+            {{"ts":2,"peer":1,"kind":"rpc.recv","rpc":9}}
+            {{"ts":3,"kind":"fault","what":"{before}","peers":[1]}}
+            {{"ts":4,{caller},"kind":"rpc.send","rpc":1,"to":1,"method":"Get"}}
+            {{"ts":5,"kind":"fault","what":"{during}","peers":[1]}}
+            {{"ts":6,{caller},"kind":"rpc.return","rpc":1,"outcome":"dropped"}}"#
+        );
+        about(&cluster(2, &events), 4).swap_remove(1)
+    };
+    let clerk = r#""task":7"#;
+    assert_eq!(why(clerk, "connect", "connect"), "why: not recorded");
+    assert_eq!(why(clerk, "connect", "crash"), "why: not recorded");
+    assert_eq!(why(clerk, "disconnect", "connect"), "why: not recorded");
+    assert_eq!(why(clerk, "crash", "restart"), "why: peer 1 was down");
+    assert_eq!(why(r#""peer":0"#, "connect", "connect"), "why: the network was unreliable");
+}
+
+#[test]
 fn a_call_to_an_untraced_peer_is_not_blamed_on_its_request() {
     let events = r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":1,"to":1,"method":"Get"}
@@ -290,7 +312,7 @@ fn many_waits_at_one_line_share_a_row() {
     let events =
         r#"{"ts":1,"task":1,"kind":"lock.acquire","lock":"a"}"#.to_owned() + &String::from_iter((2..9).map(wait));
     let lines = asked(&events, |answers| answers.about_waits_at(EventId(7), 0));
-    assert_eq!(lines[1], "task 2: a.go:3: waits for lock `a`, held by task 1 | and 6 more like it");
+    assert_eq!(lines[1], "task 2: a.go:3: waits for lock `a`, held by task 1 | and 6 more at this line");
 }
 
 #[test]
@@ -325,7 +347,9 @@ fn a_refusal_names_the_vote_of_the_incarnation_that_replied() {
         {"ts":1,"peer":1,"inc":0,"kind":"peer.stop","how":"killed"}
         {"ts":2,"peer":1,"inc":0,"term":1,"kind":"vote","for":1}
         {"ts":3,"peer":1,"inc":1,"term":0,"kind":"peer.start","how":"restarted"}
+        {"ts":4,"peer":1,"inc":1,"term":1,"kind":"rpc.recv","rpc":2,"from":2,"method":"RequestVote"}
         {"ts":4,"peer":1,"inc":1,"term":1,"kind":"vote","for":2}
+        {"ts":4,"peer":1,"inc":1,"term":1,"kind":"rpc.reply","rpc":2,"granted":true}
         {"ts":5,"peer":2,"term":1,"kind":"role","role":"leader"}
         {"ts":6,"peer":0,"term":1,"kind":"role","role":"candidate"}
         {"ts":7,"peer":0,"term":1,"kind":"rpc.send","rpc":1,"to":1,"method":"RequestVote","msg_term":1}
@@ -337,6 +361,35 @@ fn a_refusal_names_the_vote_of_the_incarnation_that_replied() {
         about(&cluster(3, events), 6)[..2],
         ["Election of term 1: peer 0 did not become leader; peer 2 won", "peer 1: refused: already voted for peer 2"]
     );
+}
+
+#[test]
+fn a_refusal_is_not_explained_by_the_state_of_another_incarnation() {
+    let refusal = |first_life: &str, second_life: &str, replying: u32| {
+        let events = format!(
+            r#"
+            {{"ts":1,"peer":1,"inc":0,"term":1,{first_life}}}
+            {{"ts":2,"peer":1,"inc":0,"kind":"peer.stop","how":"killed"}}
+            {{"ts":3,"peer":1,"inc":1,"term":0,"kind":"peer.start","how":"restarted"}}
+            {{"ts":4,"peer":1,"inc":1,"term":1,{second_life}}}
+            {{"ts":6,"peer":0,"term":1,"kind":"role","role":"candidate"}}
+            {{"ts":7,"peer":0,"term":1,"kind":"rpc.send","rpc":1,"to":1,"method":"RequestVote","msg_term":1,"last_index":0,"last_term":0}}
+            {{"ts":8,"peer":1,"inc":{replying},"term":1,"kind":"rpc.recv","rpc":1}}
+            {{"ts":9,"peer":1,"inc":{replying},"term":1,"kind":"rpc.reply","rpc":1,"granted":false}}
+            {{"ts":10,"peer":0,"term":1,"kind":"rpc.return","rpc":1,"outcome":"ok"}}"#
+        );
+        about(&cluster(3, &events), 6).swap_remove(1)
+    };
+    let nothing = r#""kind":"term""#;
+    let vote = r#""kind":"vote","for":1"#;
+    let request = r#""kind":"rpc.send","rpc":2,"to":2,"method":"RequestVote","msg_term":1"#;
+    let entry = r#""kind":"log.append","first":1,"entries":[{"term":1}]"#;
+    let unknown = "peer 1: refused: reason not recorded";
+    assert_eq!(refusal(vote, nothing, 1), unknown);
+    assert_eq!(refusal(request, nothing, 1), unknown);
+    assert_eq!(refusal(nothing, vote, 0), unknown);
+    assert_eq!(refusal(nothing, entry, 0), unknown);
+    assert_eq!(refusal(vote, vote, 1), "peer 1: refused: already voted for itself");
 }
 
 #[test]
@@ -362,4 +415,76 @@ fn a_moment_between_events_counts_its_own_time_and_no_later_end() {
     "#;
     let line = &asked(events, |answers| answers.about_waits_at(EventId(2), 53))[1];
     assert!(line.contains("has waited 50 ns") && line.contains("task 1 last sent"), "{line}");
+}
+
+#[test]
+fn an_error_is_a_loss_only_if_the_request_cannot_have_arrived() {
+    let answer = |fault: &str| {
+        let events = format!(
+            r#"
+            {{"ts":1,"kind":"fault","what":"{fault}","peers":[1]}}
+            {{"ts":2,"peer":0,"kind":"rpc.send","rpc":1,"to":1,"method":"Get"}}
+            {{"ts":3,"peer":0,"kind":"rpc.return","rpc":1,"outcome":"error"}}"#
+        );
+        about(&cluster(2, &events), 2)
+    };
+    assert_eq!(answer("crash")[..2], ["Get from peer 0 to peer 1: request lost", "why: peer 1 was down"]);
+    assert_eq!(answer("connect")[0], "Get from peer 0 to peer 1: failed with an error");
+}
+
+#[test]
+fn a_gap_has_the_outages_and_the_elections_of_its_whole_period() {
+    let events = r#"
+        {"ts":1,"peer":0,"term":1,"kind":"vote","for":0}
+        {"ts":5,"kind":"fault","what":"disconnect","peers":[1]}
+        {"ts":10,"kind":"fault","what":"disconnect","peers":[0]}
+        {"ts":12,"kind":"fault","what":"connect","peers":[1]}
+        {"ts":20,"peer":1,"term":2,"kind":"vote","for":1}
+        {"ts":30,"peer":1,"term":3,"kind":"vote","for":1}
+        {"ts":40,"peer":1,"term":3,"kind":"role","role":"leader"}
+    "#;
+    let lines = asked(&cluster(3, events), |answers| Vec::from_iter(answers.about_gap(EventId(5), Some(EventId(9)))));
+    assert_eq!(lines[0], "For 30 ns, no known leader could reach a majority");
+    assert_eq!(
+        lines[3..],
+        [
+            "peer 0: disconnected for 30 ns",
+            "peer 1: disconnected for 2 ns | started 2 elections",
+            "peer 2: no outage or candidacy recorded",
+        ]
+    );
+}
+
+#[test]
+fn a_new_partition_is_one_fault() {
+    let events = r#"
+        {"ts":1,"task":1,"kind":"fault","what":"partition","peers":[0],"detail":[[1,2],[0]]}
+        {"ts":5,"task":1,"kind":"fault","what":"connect","peers":[0,1]}
+        {"ts":6,"task":1,"kind":"fault","what":"partition","peers":[2],"detail":[[0,1],[2]]}
+    "#;
+    let events = cluster(3, events);
+    assert!(about(&events, 1)[3].starts_with("next fault: partition"), "{:?}", about(&events, 1));
+    assert_eq!(about(&events, 5), about(&events, 6));
+}
+
+#[test]
+fn a_cycle_that_proves_to_be_a_deadlock_is_one_from_its_start() {
+    let events = r#"
+        {"ts":1,"task":1,"kind":"task.poll"}
+        {"ts":2,"task":1,"kind":"lock.acquire","lock":"a"}
+        {"ts":3,"task":1,"kind":"task.pend"}
+        {"ts":4,"task":2,"kind":"lock.acquire","lock":"b"}
+        {"ts":5,"task":2,"kind":"lock.wait","lock":"a"}
+        {"ts":6,"task":1,"kind":"task.poll"}
+        {"ts":7,"task":1,"kind":"lock.wait","lock":"b"}
+        {"ts":8,"task":1,"kind":"task.pend"}
+        {"ts":9,"task":1,"kind":"task.wake"}
+        {"ts":10,"task":1,"kind":"task.poll"}
+        {"ts":11,"task":1,"kind":"task.pend"}
+        {"ts":60000000000,"task":5,"kind":"process.end","how":"exit 1"}
+    "#;
+    let title = |event| asked(events, |answers| answers.about_waits_at(EventId(event), 0)).swap_remove(0);
+    assert!(title(11).starts_with("deadlock cycle"), "{}", title(11));
+    // A task that has just been woken may still continue.
+    assert_eq!(title(8), "deadlock cycle: these waits never end");
 }

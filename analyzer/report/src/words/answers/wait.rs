@@ -36,7 +36,8 @@ impl Answers<'_, '_> {
             self.add_chain(&mut answer, facts.wait_graph(), &wait);
             return Some(answer);
         }
-        let steps = [("began", Some(wait.begin)), ("ended", wait.end.filter(|_| wait.lost.is_none()))];
+        let known_end = if wait.lost.is_none() { wait.end } else { None };
+        let steps = [("began", Some(wait.begin)), ("ended", known_end)];
         answer.add("wait", steps.into_iter().filter_map(|(what, at)| Some(Part::timed(what, at?))));
         for holder in facts.holders_on_clock(&wait, &|event| self.time(event)).all.iter().take(MAX_TASKS) {
             let acquire = holder.hold.acquire;
@@ -54,8 +55,11 @@ impl Answers<'_, '_> {
     fn add_chain(&self, answer: &mut Answer, graph: &WaitGraph, wait: &Wait) {
         let facts = self.facts;
         let chain = graph.chain(wait.task);
+        let Some(last) = chain.last() else { return };
         // The holders of a wait that has ended are listed already.
-        let Some(last) = chain.last().filter(|_| wait.is_open() || chain.len() > 1) else { return };
+        if !wait.is_open() && chain.len() == 1 {
+            return;
+        }
         let line = |stuck: &Stuck| {
             let begin = stuck.wait.begin;
             let hop = safe(&stuck::hop(facts, graph, stuck), MAX_TEXT);
@@ -85,8 +89,15 @@ impl Answers<'_, '_> {
         let groups = report.groups();
         let mut answers = Vec::new();
         for group in groups.iter().take(MAX_GROUPS) {
-            let tone = if group.is_hung { Tone::Failure } else { Tone::Plain };
-            let mut answer = Answer { tone, ..Answer::new(safe(&group.title, MAX_TEXT)) };
+            // A cycle that has just closed may still time out, but the rest of the trace can show that it does not.
+            let is_proved_later =
+                group.is_cycle && !group.is_hung && group.tasks.iter().all(|task| self.hangs_at_end(task));
+            let title = match is_proved_later {
+                true => "deadlock cycle: these waits never end".into(),
+                false => safe(&group.title, MAX_TEXT),
+            };
+            let tone = if group.is_hung || is_proved_later { Tone::Failure } else { Tone::Plain };
+            let mut answer = Answer { tone, ..Answer::new(title) };
             for task in group.tasks.iter().take(MAX_TASKS) {
                 let name = task.task.map(|task| names::task_with_peer(self.facts, task));
                 answer.add(name.unwrap_or_default(), self.parts_of(task, event, ns.max(self.time(event))));
@@ -103,6 +114,13 @@ impl Answers<'_, '_> {
         answers
     }
 
+    /// Whether the task is in the same wait when the trace ends, and is known to hang there.
+    fn hangs_at_end(&self, listed: &Listed<'_>) -> bool {
+        let graph = self.facts.wait_graph();
+        let Some(stuck) = listed.task.and_then(|task| graph.of(task)) else { return false };
+        stuck.wait.begin == listed.event && self.facts.outlook(graph, stuck.wait.task) == Outlook::Hung
+    }
+
     fn parts_of(&self, task: &Listed<'_>, now: EventId, ns: u64) -> Vec<Part> {
         // A dump has no times, and a wait that has just begun has no length.
         let length = |begin: EventId| ns.checked_sub(self.time(begin)).filter(|ns| *ns > 0).map(duration::format);
@@ -111,7 +129,7 @@ impl Answers<'_, '_> {
             let verb = length(task.event).map_or("waits".into(), |length| format!("has waited {length}"));
             parts.push(Part::new(self.at_line(task.event, &format!("{verb} {}", safe(hop, MAX_TEXT))), task.event));
         }
-        parts.extend((task.others > 0).then(|| Part::faint(format!("and {} more like it", task.others))));
+        parts.extend((task.others > 0).then(|| Part::faint(format!("and {} more at this line", task.others))));
         parts.extend(task.remark.map(|remark| Part::faint(safe(remark, MAX_TEXT))));
         let holds = task.task.into_iter().flat_map(|task| self.facts.holds().held_by_task_at(task, now));
         for hold in holds.take(MAX_TASKS) {

@@ -19,6 +19,8 @@ use crate::words::names::{self, MAX_TEXT, safe};
 
 /// The middle of a longer proof is omitted, as in the text report.
 const MAX_WITNESSES: usize = 14;
+/// Every step of a deadlock's cycle is needed. One across RPCs has four for each peer.
+const MAX_WITNESSES_OF_DEADLOCK: usize = 40;
 /// Context is added up to this many steps, which fit on a small screen.
 pub(super) const MAX_STEPS: usize = 20;
 /// The most steps of each kind of context.
@@ -28,7 +30,8 @@ const NEAR: usize = 6;
 
 /// Returns the witnesses that a story shows, numbered as in the text report.
 pub(crate) fn witnesses(finding: &FindingNote) -> impl Iterator<Item = (usize, &WitnessNote)> {
-    let omitted = MAX_WITNESSES / 2..finding.witnesses.len().saturating_sub(MAX_WITNESSES / 2);
+    let most = if finding.is_deadlock() { MAX_WITNESSES_OF_DEADLOCK } else { MAX_WITNESSES };
+    let omitted = most / 2..finding.witnesses.len().saturating_sub(most / 2);
     (1..).zip(&finding.witnesses).filter(move |(number, _)| !omitted.contains(&(number - 1)))
 }
 
@@ -237,7 +240,7 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
         }
     }
 
-    /// Adds the first error that `finding` has caused, and the failure of its test.
+    /// Adds the deadlock that `finding` has caused or else its first error, and the failure of its test.
     fn add_consequences(&mut self, report: &Report, finding: &FindingNote) {
         let mut chain = vec![finding];
         for other in report.findings.iter().filter(|other| other.severity == Severity::Error) {
@@ -246,13 +249,22 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
             }
         }
         let failure = chain[1..].iter().find(|effect| effect.detector == TEST_FAILED);
-        for effect in chain.get(1).into_iter().chain(failure) {
+        let deadlock = chain[1..].iter().find(|effect| effect.is_deadlock());
+        for effect in deadlock.or(chain.get(1)).into_iter().chain(failure) {
             if let Some(last) = effect.witnesses.iter().map(|witness| EventId(witness.event)).max()
                 && (last.0 as usize) < self.trace.len()
                 && !self.has(last)
             {
                 let step = self.step(self.trace.event(last), StepKind::Consequence);
                 self.push(Step { text: safe(&effect.title, text::MAX_QUOTE), fields: String::new(), ..step });
+            }
+        }
+        // The cause has only one of the holders, and a cycle needs them all.
+        for (_, witness) in deadlock.into_iter().flat_map(|deadlock| witnesses(deadlock)) {
+            let event = EventId(witness.event);
+            if (event.0 as usize) < self.trace.len() && !self.has(event) {
+                let step = self.step(self.trace.event(event), StepKind::Consequence);
+                self.push(Step { text: safe(&witness.text, MAX_TEXT), fields: String::new(), ..step });
             }
         }
     }

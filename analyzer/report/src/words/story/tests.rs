@@ -1,6 +1,6 @@
 //! The stories of small traces.
 
-use peerscope_trace::testing::trace_from_jsonl;
+use peerscope_trace::testing::{trace_and_problems, trace_from_jsonl};
 use serde_json::json;
 
 use super::*;
@@ -299,4 +299,56 @@ fn lost_messages_have_arrows_and_peers_that_are_cut_off_have_lanes() {
             (1, 0, "peer 1 replies (granted): reply lost; reason not recorded".into()),
         ]
     );
+}
+
+/// Each peer is a process with the same ids. It holds its lock while it calls the next, and a third task waits too.
+fn ring(peers: usize) -> Vec<String> {
+    let process = |peer: usize| {
+        let next = (peer + 1) % peers;
+        let previous = (peer + peers - 1) % peers;
+        format!(
+            r#"
+            {{"ts":1{peer},"peer":{peer},"task":1,"kind":"lock.acquire","lock":"mu","src":"a.rs:1"}}
+            {{"ts":2{peer},"peer":{peer},"task":1,"kind":"rpc.send","rpc":{peer},"method":"Get","to":{next},"src":"a.rs:2"}}
+            {{"ts":3{peer},"peer":{peer},"task":2,"kind":"rpc.recv","rpc":{previous},"src":"a.rs:3"}}
+            {{"ts":4{peer},"task":2,"kind":"lock.wait","lock":"mu","src":"a.rs:4"}}
+            {{"ts":5{peer},"peer":{peer},"task":3,"kind":"lock.wait","lock":"mu","src":"a.rs:5"}}
+            {{"ts":99,"task":4,"kind":"process.end","how":"exit 1"}}"#
+        )
+    };
+    (0..peers).map(process).collect()
+}
+
+#[test]
+fn the_stories_of_a_deadlock_and_of_its_cause_have_every_holder() {
+    for peers in 2..=4 {
+        let files = ring(peers);
+        let (trace, problems) = trace_and_problems(&Vec::from_iter(files.iter().map(String::as_str)));
+        let facts = Facts::new(&trace, &problems);
+        let report = report::check_facts(&facts, &Options::default());
+        let deadlock = report.findings.iter().position(|finding| finding.is_deadlock()).unwrap();
+        for index in [report.groups()[0].shown, deadlock] {
+            let story = Stories::new(&facts).of_finding(&report, index, None).unwrap();
+            for peer in 0..peers {
+                let holder = format!("task 1 of peer {peer} acquires");
+                assert!(story.steps.iter().any(|step| step.text.starts_with(&holder)), "{holder}: {story:#?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_deadlock_across_calls_is_called_one_and_its_tasks_have_their_peers() {
+    let files = ring(2);
+    let (trace, problems) = trace_and_problems(&[&files[0], &files[1]]);
+    let report = report::check(&trace, &problems, &Options::default());
+    let mut text = Vec::new();
+    report.write_text(&mut text, Style::Plain).unwrap();
+    let text = String::from_utf8(text).unwrap();
+    assert!(text.lines().next().unwrap().ends_with("lock-held-across-rpc at a.rs:2; it led to a deadlock"), "{text}");
+    let has_peers =
+        |title: &str| ["1 of peer 0", "2 of peer 0", "1 of peer 1", "2 of peer 1"].map(|it| title.contains(it));
+    let cycle = report.findings.iter().find_map(|finding| finding.title.split_once("part of the cycle of"));
+    assert!(text.contains("task 2 of peer 0 waits for lock") && !text.contains("task 2 waits"), "{text}");
+    assert_eq!(cycle.map(|(_, tasks)| has_peers(tasks)), Some([true; 4]), "{text}");
 }

@@ -146,7 +146,7 @@ fn only_replies_sent_after_the_timeout_are_late() {
 }
 
 #[test]
-fn error_counts_as_a_reply() {
+fn an_error_counts_as_a_reply_only_if_a_handler_has_sent_it() {
     check_routes(
         r#"
         {"ts":1,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
@@ -156,7 +156,7 @@ fn error_counts_as_a_reply() {
         {"ts":5,"peer":0,"kind":"rpc.send","rpc":2,"to":1}
         {"ts":6,"peer":0,"kind":"rpc.return","rpc":2,"outcome":"error"}
         "#,
-        "0 -> 1: 0>1 | 4>?
+        "0 -> 1: 0>1 | 4>? Unanswered
         1 -> 0: reply 2>3",
     );
 }
@@ -289,5 +289,34 @@ fn reordered_and_duplicated_messages_are_counted() {
     assert_eq!(
         [0, 1, 2, 3].map(|leg| (legs.overtook(leg), legs.is_copy(leg))),
         [(1, false), (1, true), (0, false), (0, false)]
+    );
+}
+
+#[test]
+fn a_message_that_cannot_arrive_is_lost_as_in_its_answer() {
+    check_routes(
+        r#"
+        {"ts":1,"peer":1,"kind":"msg.recv","msg":9,"from":2}
+        {"ts":2,"kind":"fault","what":"disconnect","peers":[1]}
+        {"ts":3,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
+        {"ts":4,"peer":0,"kind":"rpc.return","rpc":1,"outcome":"timeout"}
+        {"ts":5,"peer":0,"kind":"msg.send","msg":1,"to":1}
+        "#,
+        "0 -> 1: 2>? Dropped | 4>? Dropped
+        2 -> 1: 0>0",
+    );
+}
+
+#[test]
+fn a_canceled_call_takes_no_reply() {
+    check_routes(
+        r#"
+        {"ts":1,"peer":0,"kind":"rpc.send","rpc":1,"to":1}
+        {"ts":2,"peer":1,"kind":"rpc.recv","rpc":1,"from":0}
+        {"ts":3,"peer":1,"kind":"rpc.reply","rpc":1}
+        {"ts":4,"peer":0,"kind":"rpc.return","rpc":1,"outcome":"cancelled"}
+        "#,
+        "0 -> 1: 0>1
+        1 -> 0: reply 2>? NotTaken",
     );
 }

@@ -157,3 +157,17 @@ fn nothing_is_wider_than_a_narrow_panel() {
         }
     }
 }
+
+#[test]
+fn a_period_without_a_leader_has_an_answer_of_its_own() {
+    let jsonl = r#"
+        {"ts":1,"peer":0,"term":1,"kind":"role","role":"leader"}
+        {"ts":2,"peer":1,"term":1,"kind":"role","role":"follower"}
+        {"ts":10,"kind":"fault","what":"disconnect","peers":[0]}
+        {"ts":50,"kind":"fault","what":"connect","peers":[0]}
+    "#;
+    let mut bench = Bench::new(loaded(jsonl, false));
+    bench.state.event = Some(EventId(2));
+    bench.state.lane = bench.loaded.scene.lanes.iter().position(|lane| lane.subject == super::Subject::Leaders);
+    bench.harness(500.0).get_by_label("For 40 ns, no known leader could reach a majority");
+}

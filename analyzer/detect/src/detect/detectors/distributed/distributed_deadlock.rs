@@ -131,9 +131,8 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
         hops.iter().all(|hop| hop.method == first.method && hop.lock.is_some() && name(hop.lock) == name(first.lock));
     if let (true, [_, _], [_, _], Some(lock)) = (alike, &peers[..], hops, name(first.lock)) {
         let (names, method) = (words.peers(&peers), &first.method);
-        return format!(
-            "{names} wait for each other: each holds its lock `{lock}` while its {method} waits for the other's handler"
-        );
+        let each = format!("each holds its lock `{lock}` while its {method} waits for the other's handler");
+        return format!("{names} wait for each other in a deadlock: {each}");
     }
     let names: BTreeSet<_> = peers.iter().map(|peer| facts.trace().peers().name(*peer)).collect();
     let namesakes = names.len() < peers.len();
@@ -156,7 +155,7 @@ fn title(facts: &Facts<'_>, hops: &[Hop]) -> String {
         })
         .collect();
     let all = if peers.len() > 1 { words.peers(&peers) } else { "a caller and its handler".into() };
-    format!("{all} wait for each other in a cycle: {}", enumerate(&parts))
+    format!("{all} wait for each other in a deadlock: {}", enumerate(&parts))
 }
 
 /// Adds the witnesses: each lock acquisition, the RPC sent under it, the RPC's arrival and the handler's wait.
@@ -214,7 +213,7 @@ mod tests {
             {{"ts":41,"peer":0,"task":4,"term":1,"kind":"lock.wait","lock":10}}
             {{"ts":99,"kind":"process.end","how":"exit 1"}}
 
-            error distributed-deadlock: peers 0 and 1 wait for each other: each holds its lock `raft` while its RequestVote waits for the other's handler
+            error distributed-deadlock: peers 0 and 1 wait for each other in a deadlock: each holds its lock `raft` while its RequestVote waits for the other's handler
               raft.rs:40 task 1 of peer 0 acquires lock `raft`
               raft.rs:40 task 2 of peer 1 acquires lock `raft`
               raft.rs:52 task 1 of peer 0 waits for the RequestVote reply from peer 1

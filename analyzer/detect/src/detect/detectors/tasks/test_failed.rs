@@ -99,7 +99,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
 fn mention_left_out(finding: &mut Finding, peers: usize) {
     let key_event = finding.key_event;
     let failure = finding.witnesses.iter_mut().rfind(|witness| witness.event == key_event);
-    if let Some(failure) = failure.filter(|_| peers > 0) {
+    if peers > 0
+        && let Some(failure) = failure
+    {
         let all = MAX_UNSCOPED_PEERS + peers;
         failure.text +=
             &format!("; of {all} peers that name no test, only the {MAX_UNSCOPED_PEERS} that changed last are shown");
@@ -175,7 +177,8 @@ fn last_step_of_main(trace: &Trace, failure: &Failure<'_>) -> Option<EventId> {
     let source = trace.event(failure.event).source();
     let is_main = |task: &TaskId| trace.tasks().scope(*task) == source && trace.tasks().name(*task) == "main";
     let main = trace.lifetime(trace.tasks().ids().find(is_main)?);
-    main.last.filter(|_| main.end.is_none())
+    let is_running = main.end.is_none();
+    if is_running { main.last } else { None }
 }
 
 /// `leader, term 2, log end 7, commit 5, applied 5, connected`, without what the trace never records.

@@ -60,8 +60,9 @@ fn rejection(facts: &Facts<'_>, call: &Call<'_>) -> Option<Rejection> {
     let prev_index = call.arguments.prev?;
     // The handler may truncate its log before it replies.
     let log = call.received.and_then(|received| facts.logs().at(call.to, received));
-    // No log has an entry at index 0, and every log matches there.
-    let found = log.filter(|_| prev_index > 0).and_then(|log| match log.slot(prev_index) {
+    let found = log.and_then(|log| match log.slot(prev_index) {
+        // No log has an entry at index 0, and every log matches there.
+        _ if prev_index == 0 => None,
         _ if log.is_compacted(facts, prev_index) => Some(Found::Snapshot),
         Slot::Entry(entry) => entry.term.map(|term| Found::Term(term.0)),
         Slot::Absent => Some(Found::NoEntry),

@@ -64,7 +64,8 @@ pub(super) fn call<'t>(facts: &Facts<'t>, exchange: Exchange, until: EventId) ->
         let replied = trace.event(response.replied);
         let results = Results::default().with(replied).with(trace.event(response.returned));
         // If only the sender records the reply, the event has the sender's term.
-        let own_term = replied.term().filter(|_| replied.peer() == Some(to));
+        let is_of_receiver = replied.peer() == Some(to);
+        let own_term = if is_of_receiver { replied.term() } else { None };
         let answer = match results.accepted {
             Some(true) => Answer::Accepted,
             _ if term.is_some() && results.term.max(own_term) > term => Answer::HigherTerm,

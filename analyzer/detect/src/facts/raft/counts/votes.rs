@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use peerscope_trace::model::{EventId, PeerId};
+use peerscope_trace::model::{Event, EventId, PeerId};
 use rustc_hash::FxHashMap;
 
 use super::traffic::{Call, call};
@@ -60,6 +60,8 @@ pub(super) struct Reasons<'f, 't> {
     facts: &'f Facts<'t>,
     /// By voter and term: the votes that its messages show, each with its candidate.
     shown_votes: FxHashMap<(PeerId, Term), Vec<(EventId, PeerId)>>,
+    /// By peer and incarnation: its `peer.start`.
+    starts: FxHashMap<(PeerId, u64), EventId>,
     refusals: OnceCell<Refusals<'f, 't>>,
 }
 
@@ -74,41 +76,63 @@ impl<'f, 't> Reasons<'f, 't> {
                 shown_votes.entry((call.to, term)).or_default().push((reply, call.from));
             }
         }
-        Reasons { facts, shown_votes, refusals: OnceCell::new() }
+        let start = |event: Event<'_>| Some(((event.peer()?, event.incarnation()), event.id()));
+        let starts = facts.trace().events_of(&[Kind::PeerStart]).filter_map(start).collect();
+        Reasons { facts, shown_votes, starts, refusals: OnceCell::new() }
     }
 
     /// The reason for which Figure 2 of the Raft paper would refuse `call` at `reply`.
     pub(super) fn of(&self, call: &Call<'_>, reply: EventId) -> Answer {
-        let (facts, voter) = (self.facts, call.to);
+        let facts = self.facts;
+        let voter = call.to;
         let event = facts.trace().event(reply);
         // If only the sender records the reply, the voter's state may have changed since.
-        let Some(term) = call.term.filter(|_| event.peer() == Some(voter)) else { return Answer::Rejected };
+        let is_of_voter = event.peer() == Some(voter);
+        // The recorded log and votes are those of the successor, once that has started.
+        let next_start = self.starts.get(&(voter, event.incarnation().saturating_add(1)));
+        let is_superseded = next_start.is_some_and(|start| *start < reply);
+        let Some(term) = call.term else { return Answer::Rejected };
+        if !is_of_voter || is_superseded {
+            return Answer::Rejected;
+        }
         let own_log = facts.logs().at(voter, reply).and_then(|log| log.end()).map(|(index, term)| (term, index));
         let offered_log = call.arguments.last_term.zip(call.arguments.last);
         let has_newer_log = own_log.zip(offered_log).map(|(own, offered)| own > offered);
+        if has_newer_log == Some(true) {
+            return Answer::NewerLog;
+        }
+        let votes = self.votes_for_others(call, term, reply);
+        let role = facts.roles().stated_at(voter, event.incarnation(), reply);
+        let stands = role.is_some_and(|role| role.term == Some(term) && matches!(&*role.role, "candidate" | "leader"));
+        if stands || votes.iter().any(|vote| self.is_in_same_life(*vote, event)) {
+            return Answer::AlreadyVoted;
+        }
         let shows_all_votes = facts.coverage().peer(voter).writes(Kind::Vote)
             && !facts.ballots().unreadable().contains(&voter)
             && !facts.losses().are_in(event.source());
-        if has_newer_log == Some(true) {
-            Answer::NewerLog
-        } else if self.has_voted_for_another(call, term, reply) {
-            Answer::AlreadyVoted
-        } else if has_newer_log == Some(false) && shows_all_votes && event.term().is_some() {
-            Answer::NoReason
-        } else {
-            Answer::Rejected
-        }
+        // The vote of an earlier incarnation may have been restored without a record, or have been lost.
+        let has_not_voted = shows_all_votes && votes.is_empty() && event.term().is_some();
+        if has_newer_log == Some(false) && has_not_voted { Answer::NoReason } else { Answer::Rejected }
     }
 
-    fn has_voted_for_another(&self, call: &Call<'_>, term: Term, reply: EventId) -> bool {
-        let (facts, voter) = (self.facts, call.to);
+    /// The events before `reply` that show a vote of any incarnation of the voter for another candidate.
+    fn votes_for_others(&self, call: &Call<'_>, term: Term, reply: EventId) -> Vec<EventId> {
+        let facts = self.facts;
         let is_other = |event: EventId, candidate: PeerId| event < reply && candidate != call.from;
         let is_real = |ballot: &Ballot| !self.refusals.get_or_init(|| Refusals::new(facts)).cancel(ballot);
-        let event = facts.trace().event(reply);
-        let role = facts.roles().stated_at(voter, event.incarnation(), reply);
-        let stands = role.is_some_and(|role| role.term == Some(term) && matches!(&*role.role, "candidate" | "leader"));
-        stands
-            || self.shown_votes.get(&(voter, term)).into_iter().flatten().any(|(at, to)| is_other(*at, *to))
-            || facts.ballots().of(voter, term).iter().any(|it| is_other(it.event, it.candidate) && is_real(it))
+        let shown = self.shown_votes.get(&(call.to, term)).into_iter().flatten().filter(|(at, to)| is_other(*at, *to));
+        let ballots = facts.ballots().of(call.to, term).iter();
+        let recorded = ballots.filter(|it| is_other(it.event, it.candidate) && is_real(it));
+        shown.map(|(at, _)| *at).chain(recorded.map(|it| it.event)).collect()
+    }
+
+    /// Whether `vote` is known to be one of the incarnation that sends `reply`.
+    fn is_in_same_life(&self, vote: EventId, reply: Event<'_>) -> bool {
+        let vote = self.facts.trace().event(vote);
+        if vote.peer() == reply.peer() {
+            return vote.incarnation() == reply.incarnation();
+        }
+        // Only the other candidate has recorded that vote, so it may be from any incarnation so far.
+        reply.incarnation() == 0
     }
 }

@@ -98,7 +98,8 @@ pub(super) fn collect(facts: &Facts<'_>) -> Rounds {
 /// Returns each RPC and each one-way request, with its reply.
 pub(crate) fn exchanges(facts: &Facts<'_>) -> impl Iterator<Item = Exchange> {
     let calls = facts.rpcs().all().filter(|rpc| !rpc.ambiguous).filter_map(|rpc| {
-        let response = rpc.return_.filter(|_| rpc.outcome == Some("ok")).map(|returned| {
+        let answered = if rpc.outcome == Some("ok") { rpc.return_ } else { None };
+        let response = answered.map(|returned| {
             // The replies to a duplicated request may differ, and only the caller knows which one arrived.
             let replied = if let [only] = rpc.replies { *only } else { returned };
             Response { replied, returned, index: None, is_ambiguous: false }

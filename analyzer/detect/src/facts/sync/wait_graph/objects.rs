@@ -153,7 +153,8 @@ impl Objects {
     pub(super) fn filled_by(&self, wait: &Wait) -> Option<EventId> {
         let WaitOn::Channel { sends: true, .. } = wait.on else { return None };
         let given = &self.given[&object(wait.on)];
-        given.unread.back().copied().filter(|_| given.capacity > Some(0))
+        let has_buffer = given.capacity > Some(0);
+        if has_buffer { given.unread.back().copied() } else { None }
     }
 
     pub(super) fn is_external(&self, on: WaitOn) -> bool {

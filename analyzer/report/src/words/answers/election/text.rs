@@ -38,7 +38,8 @@ impl Answers<'_, '_> {
         let who = names::peer(self.facts.trace(), election.candidate);
         // A candidate votes for itself, whether or not it records that.
         let votes = 1 + election.voters.iter().filter(|voter| voter.counts()).count();
-        let size = election.size.filter(|_| !election.voters.iter().any(Voter::may_count));
+        let is_count_open = election.voters.iter().any(Voter::may_count);
+        let size = if is_count_open { None } else { election.size };
         match (election.outcome, size) {
             (Outcome::Won(_), Some(size)) => format!("{who} won with {votes} of {size} votes"),
             (Outcome::Won(_), None) => format!("{who} won"),
@@ -95,12 +96,15 @@ impl Answers<'_, '_> {
         let facts = self.facts;
         let graph = self.facts.wait_graph();
         let rpc = facts.rpcs().get(names::rpc_of(facts.trace().event(sent))?);
-        let recv = rpc.recvs.first().filter(|_| rpc.return_.is_none() && !rpc.ambiguous)?;
+        if rpc.return_.is_some() || rpc.ambiguous {
+            return None;
+        }
+        let recv = rpc.recvs.first()?;
         let caller = graph.of(facts.trace().event(sent).task()?)?;
-        let Some(Blocker::Handler { task: Some(task), .. }) =
-            caller.via.filter(|_| caller.wait.on == WaitOn::Rpc(rpc.id))
-        else {
-            return Some(Part::new("received, and not answered when the trace ends", *recv));
+        let waits_for_reply = caller.wait.on == WaitOn::Rpc(rpc.id);
+        let task = match caller.via {
+            Some(Blocker::Handler { task: Some(task), .. }) if waits_for_reply => task,
+            _ => return Some(Part::new("received, and not answered when the trace ends", *recv)),
         };
         let handler = graph.of(task)?;
         let hop = names::safe(&stuck::hop(facts, graph, handler), names::MAX_TEXT);
@@ -118,7 +122,8 @@ impl Answers<'_, '_> {
         let event = trace.event(reply);
         let detail = match verdict {
             Verdict::HigherTerm => {
-                let own = event.term().filter(|_| event.peer() == Some(voter.peer));
+                let is_of_voter = event.peer() == Some(voter.peer);
+                let own = if is_of_voter { event.term() } else { None };
                 event.field::<Term>("msg_term").max(own).map(|term| format!(" ({})", term.0))
             }
             Verdict::NewerLog => {

@@ -45,7 +45,9 @@ pub(super) fn all(
     for Late { link, .. } in late.values_mut() {
         link.waker = wakers.get(link.wait.on);
         // The graph does not look at the channels of a program that has ended well.
-        link.request = link.request.filter(|_| link.waker.is_none());
+        if link.waker.is_some() {
+            link.request = None;
+        }
     }
     find_takers(moment, late);
     let mut shared = FxHashMap::default();
