@@ -86,7 +86,7 @@ impl Palette {
         let violet = self.pick(rgb(0xA98BF5), rgb(0x7A4FD6));
         match look {
             Leader => plain(0x2C6BDF, 0x1F66E0),
-            Candidate | PreCandidate => plain(0xE5B54B, 0xEFB53A).outlined(self.pick(rgb(0xFBE3A6), rgb(0xB27C08))),
+            Candidate | PreCandidate => plain(0xE5B54B, 0xEFB53A).outlined(self.pick(rgb(0xF3D283), rgb(0xCE961C))),
             Follower | Learner | NoLeader | Alive | Phase | Unreliable => plain(0x272C35, 0xE9ECF1),
             Down | OtherRole | Sleeps | OperationUnclear => {
                 self.empty(self.pick(rgb(0x59616F), rgb(0xB4BBC6)), Pattern::Hollow)
@@ -94,8 +94,9 @@ impl Palette {
             Polled | Tasks | Stored | Value | Operation | Step | Fault => plain(0x3B4351, 0xCFD5DE),
             WaitsForReply | WaitsForTask | WaitsForOther | WaitToSend | WaitToReceive => plain(0x3F3760, 0xDAD0F5),
             WaitsForLock | Queue => self.block(violet, 1.0, Pattern::Plain),
-            Held | HeldShared => plain(0x2C7058, 0x9FD8BC),
-            HeldContended => self.fill(Held).outlined(violet),
+            // Nearly all holds delay nobody, so they are paler than those that do.
+            Held | HeldShared => plain(0x254D40, 0xBEDDCC),
+            HeldContended => plain(0x2C7058, 0x9FD8BC).outlined(violet),
             Failed | HeldByTwo | TwoLeaders => self.block(self.loss(), 0.25, Pattern::Plain).outlined(self.loss()),
             Lost => self.block(self.loss(), self.pick(0.6, 0.5), Pattern::Plain),
             Missing => self.empty(self.pick(rgb(0x6E7683), rgb(0x949BA8)), Pattern::Hatched),

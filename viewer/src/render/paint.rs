@@ -11,6 +11,7 @@ mod breaks;
 
 mod canvas;
 mod captions;
+mod elision;
 mod focus;
 mod labels;
 
@@ -21,12 +22,16 @@ mod patterns;
 mod shades;
 mod story;
 mod ties;
+mod writer;
 
 use eframe::egui::{Painter, Rect, pos2};
 
 pub use self::axis::axis;
 pub(crate) use self::canvas::Canvas;
+pub(crate) use self::captions::crosses;
+pub(crate) use self::elision::elided;
 pub(crate) use self::story::story;
+use self::writer::Writer;
 use crate::render::colors::{Palette, Pattern};
 
 use crate::render::picture::{Break, Focus, Hatch, Link, Marker, Picture, Placed, Row};
@@ -38,10 +43,12 @@ pub(crate) struct Extras<'a> {
     pub(crate) names: &'a captions::Names<'a>,
 
     pub(crate) endings: &'a shades::Endings<'a>,
+    /// The x coordinate of the cursor's line, which labels avoid.
+    pub(crate) cursor: Option<f32>,
 }
 
 impl Extras<'_> {
-    pub(crate) const NONE: Self = Extras { names: &|_| None, endings: &|_| None };
+    pub(crate) const NONE: Self = Extras { names: &|_| None, endings: &|_| None, cursor: None };
 }
 
 /// Paints the blocks, arrows, hatches and markers of `picture`. `labels` returns a block's labels, longest
@@ -75,10 +82,13 @@ pub(crate) fn picture(
     arrows::paint(painter, picture, palette);
     past::way(painter, picture, palette);
     focus::paint(painter, picture, palette);
-    captions::paint(painter, picture, palette, extras.names);
-    shades::names(painter, picture, extras.endings, palette);
-    labels::paint(painter, picture, palette, labels);
     breaks::paint(painter, &picture.breaks, palette);
+    // No line may be painted after this.
+    let writer = Writer::new(painter, picture, palette, extras.cursor);
+    captions::paint(&writer, extras.names);
+    shades::names(&writer, extras.endings);
+    labels::paint(&writer, labels);
+    breaks::lengths(painter, &picture.breaks, palette);
     markers::paint(painter, &picture.markers, palette);
 }
 

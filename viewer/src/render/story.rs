@@ -10,6 +10,7 @@ use peerscope_detect::finding::Severity;
 use peerscope_report::words::story::{Arrow, ArrowKind, Bar, BarKind, Step, StepKind, Story};
 
 use super::colors::Palette;
+use super::paint::crosses;
 use crate::data::words::{names, prose};
 
 /// Sizes of text with the least height of a row, from the most comfortable. The first that fits is used.
@@ -170,16 +171,17 @@ impl Diagram {
         let marks = story.steps.iter().enumerate().map(|(row, step)| self.at((row, step.lane)));
         let marks = marks.chain(story.arrows.iter().map(|arrow| self.end(arrow)));
         let mut taken = Vec::from_iter(marks.map(|it| Rect::from_center_size(it, Vec2::splat(2.0 * MARK))));
+        let lines = Vec::from_iter(story.arrows.iter().map(|arrow| [self.at(arrow.from), self.end(arrow)]));
+        let is_crossed = |rect: &Rect| lines.iter().any(|line| crosses(*line, *rect));
         let mut labels = Vec::new();
         let mut place = |text: &str, color: Color32, anchors: Vec<(Align2, Pos2)>| {
             // A label that fits nowhere loses its last part. The words of its step have everything.
             let shorter = text.rmatch_indices([',', ':']).map(|(end, _)| &text[..end]);
             for text in [text].into_iter().chain(shorter).filter(|text| !text.is_empty()) {
                 let galley = line(painter, text, SMALL_TEXT, band.span(), color);
-                let mut rects = anchors.iter().map(|(align, at)| align.anchor_size(*at, galley.size()));
-                if let Some(rect) =
-                    rects.find(|it| area.contains_rect(*it) && !taken.iter().any(|at| at.intersects(*it)))
-                {
+                let rects = anchors.iter().map(|(align, at)| align.anchor_size(*at, galley.size()));
+                let mut free = rects.filter(|it| area.contains_rect(*it) && !taken.iter().any(|at| at.intersects(*it)));
+                if let Some(rect) = free.find(|it| !is_crossed(it)) {
                     taken.push(rect.expand2(vec2(4.0, 0.0)));
                     labels.push(Label { rect, galley, is_on_lanes: true });
                     break;
@@ -190,7 +192,11 @@ impl Diagram {
             let along = [0.5, 0.35, 0.65, 0.2, 0.8].map(|share| self.at(arrow.from).lerp(self.end(arrow), share));
             let sides =
                 [(Align2::CENTER_BOTTOM, -2.0), (Align2::CENTER_TOP, 2.0), (Align2::CENTER_BOTTOM, -MARK - 1.0)];
-            let anchors = sides.iter().flat_map(|(align, y)| along.map(|at| (*align, at + vec2(0.0, *y))));
+            let centered = sides.iter().flat_map(|(align, y)| along.map(|at| (*align, at + vec2(0.0, *y))));
+            // A slanted arrow would cross a centered label, but passes two of these at their corner.
+            let corners = [Align2::LEFT_BOTTOM, Align2::RIGHT_BOTTOM, Align2::LEFT_TOP, Align2::RIGHT_TOP];
+            let beside = |at: Pos2| corners.map(|align| (align, at - 2.0 * align.to_sign()));
+            let anchors = centered.chain(along.into_iter().flat_map(beside));
             place(&arrow.label, arrow_color(arrow.kind, palette), anchors.collect());
         }
         let mut bars = Vec::from_iter(&story.bars);

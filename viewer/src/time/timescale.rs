@@ -3,6 +3,8 @@
 
 mod ticks;
 
+pub(crate) use self::ticks::ruler_time;
+
 /// The shortest time that is shown, in ns.
 pub const SHORTEST_VIEW: i64 = 10;
 

@@ -24,7 +24,7 @@ mod selection;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use eframe::egui::{Align2, FontId, Rect, Sense, Ui, pos2};
+use eframe::egui::{Align2, FontId, Rect, Response, Sense, Ui, pos2};
 use peerscope_report::report::FindingNote;
 use peerscope_trace::model::EventId;
 
@@ -103,7 +103,8 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
     let exchange = selection::exchange(&timeline, ui);
     let picture = timeline.picture(&exchange, &mut kept);
-    timeline.paint(ui, &picture, &exchange, &kept);
+    let strip = ui.interact(parts.strip, ui.scope_id().with("strip"), Sense::click_and_drag());
+    timeline.paint(ui, &picture, &exchange, &kept, &strip);
     cursor::show(&timeline, ui, &picture, commands);
     overview::show(&timeline, ui, commands);
     gutter::show(&timeline, ui, &picture, commands);
@@ -111,9 +112,7 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     if let Some(rect) = parts.scroll_bar {
         scrollbar::show(&timeline, ui, rect, commands);
     }
-    let strip = ui.interact(parts.strip, ui.scope_id().with("strip"), Sense::click_and_drag());
     mouse::on_strip(&timeline, ui, &picture, &strip, commands);
-    pointer::show(&timeline, ui, &picture, &strip);
     range::show(&timeline, ui);
     flags::show(&timeline, ui, commands);
     exits::show(&timeline, ui, &picture, commands);
@@ -194,7 +193,7 @@ impl Timeline<'_> {
         })
     }
 
-    fn paint(&self, ui: &Ui, picture: &Picture, exchange: &Exchange, kept: &Kept) {
+    fn paint(&self, ui: &Ui, picture: &Picture, exchange: &Exchange, kept: &Kept, strip: &Response) {
         let painter = ui.painter_at(self.parts.strip);
         self.loaded.run.facts(|facts| {
             let scene = &self.loaded.scene;
@@ -207,9 +206,11 @@ impl Timeline<'_> {
             let names = |arrow: &Arrow| exchange.caption(facts, arrow.leg);
             let trace = facts.trace();
             let endings = |shade: &Shade| if trace.endings().is_empty() { None } else { shade.ending(scene) };
-            let extras = paint::Extras { names: &names, endings: &endings };
+            let extras = paint::Extras { names: &names, endings: &endings, cursor: Some(cursor::x(self)) };
             paint::picture(&painter, picture, self.palette, &labels, extras, &|| {
                 cursor::line(self, &painter);
+                range::edges(self, &painter);
+                pointer::show(self, ui, facts, picture, strip);
                 selection::paint(self, &painter, picture);
                 found::on_lanes(self, &painter);
             });

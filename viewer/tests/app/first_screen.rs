@@ -1,5 +1,8 @@
 //! What a file opens on, in a window of 1280 × 720.
 
+use std::path::Path;
+
+use egui_kittest::kittest::Queryable;
 use peerscope_viewer::args::At;
 
 use super::common::{Folder, TWO_LEADERS, Viewer};
@@ -75,4 +78,14 @@ fn the_log_and_the_failed_calls_are_at_the_cursor_of_a_failure() {
     viewer.tab("Calls");
     viewer.click("Failed");
     assert!(viewer.shows("Call99, ") && !viewer.shows("Call1, "), "{:?}", viewer.rows());
+}
+
+#[test]
+fn a_deadlock_on_a_laptop_has_a_row_for_each_task_and_none_that_repeats_a_lock() {
+    let trace = Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples/tests/reports/raft-lock-across-rpc.buggy.jsonl");
+    // The harness has a margin of 8 points, which a window does not.
+    let mut viewer = Viewer::of_size([1280.0 + 16.0, 720.0 + 16.0]);
+    viewer.load(&[&trace], Some(At::Finding("distributed-deadlock/1".into())));
+    let rows = |name: &str| viewer.0.query_all_by_label_contains(&format!("lane {name}")).count();
+    assert_eq!([rows("vote "), rows("handler "), rows("Mutex")], [2, 2, 0]);
 }

@@ -11,7 +11,7 @@ use peerscope_trace::model::TestId;
 
 use super::selection::{lanes_of_witnesses, witnesses};
 use super::{Loaded, State};
-use crate::data::lane::Subject;
+use crate::data::lane::{Place, Subject};
 use crate::data::scene::Scene;
 use crate::render::arrangement::Lanes;
 use crate::render::layout::{HEADING, Layout, RowOf, RowPlace, Shown};
@@ -93,7 +93,9 @@ impl State {
         if let Some(finding) = self.finding {
             let events = |finding: usize| witnesses(loaded, finding).into_iter().take(MOST_WITNESSES);
             lanes.extend(events(finding).filter_map(|event| scene.lane_of(trace, event)));
-            lanes.extend(events(finding).flat_map(|event| scene.lanes_of(trace, event)));
+            let cited = BTreeSet::from_iter(events(finding).flat_map(|event| scene.lanes_of(trace, event)));
+            let things = events(finding).flat_map(|event| scene.lanes_of(trace, event));
+            lanes.extend(things.filter(|lane| !is_in_strip(scene, *lane, &cited)));
             let effects = loaded.chains().effects(finding).iter().take(1).flat_map(|effect| events(*effect));
             let effects = effects.filter(|event| self.view.contains(scene.times(trace).at(*event)));
             lanes.extend(effects.filter_map(|event| scene.lane_of(trace, event)));
@@ -168,6 +170,14 @@ impl State {
         }
         self.update_rows(loaded);
     }
+}
+
+/// Whether `lane` is the only `cited` lock of a peer. Its row would then repeat the strip below the peer's role.
+fn is_in_strip(scene: &Scene, lane: usize, cited: &BTreeSet<usize>) -> bool {
+    let is_lock = |lane: &usize| matches!(scene.lanes[*lane].subject, Subject::Lock(_));
+    let Some(group) = scene.group_of(lane).map(|group| &scene.groups[group]) else { return false };
+    let has_strip = scene.lanes[group.lanes.start].has(|place| place == Place::Locks);
+    has_strip && cited.range(group.lanes.clone()).copied().filter(is_lock).eq([lane])
 }
 
 fn test_of(scene: &Scene, lane: usize) -> Option<TestId> {

@@ -7,7 +7,7 @@
 use peerscope_detect::facts::{Facts, Hold, Holder, Wait, WaitOn};
 use peerscope_trace::model::{Event, LockId, TaskId};
 use peerscope_trace::value::{Id, Term};
-use peerscope_trace::vocabulary::Body;
+use peerscope_trace::vocabulary::{Body, PeerStop};
 
 use super::names::{self, lock_of, name, safe};
 use super::tooltips::waiting_during;
@@ -30,13 +30,11 @@ pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String>
         Look::Follower | Look::Candidate | Look::Leader | Look::PreCandidate | Look::Learner | Look::OtherRole => {
             role(event, block.look, lane.term(facts.trace(), block))
         }
-        Look::Down => match event.body() {
-            Body::PeerStop(body) => match body.how {
-                Some(how) => vec![format!("stopped ({})", name(how)), "stopped".into()],
-                None => vec!["stopped".into()],
-            },
-            _ => vec!["stopped".into()],
-        },
+        Look::Down => {
+            let how = event.typed::<PeerStop<'_>>().and_then(|stop| stop.how);
+            let long = how.map(|how| format!("stopped ({})", name(how)));
+            long.into_iter().chain(["stopped".into(), "down".into()]).collect()
+        }
         Look::WaitsForLock | Look::WaitsForReply | Look::WaitsForTask | Look::Sleeps | Look::WaitsForOther => {
             match facts.waits().began_at(block.begin) {
                 Some(wait) => wait_labels(facts, &wait),

@@ -15,7 +15,7 @@ const TOOTH: (f32, f32) = (2.5, 6.0);
 /// Narrower breaks have one torn edge in their middle.
 const NARROW: f32 = 12.0;
 
-/// Paints the breaks over the strip. Labels go at the bottom, which is usually empty.
+/// Paints the breaks over the strip.
 pub(super) fn paint(painter: &Painter, breaks: &[Break], palette: Palette) {
     let strip = painter.clip_rect();
     let mut grounds = Canvas::new(painter);
@@ -34,7 +34,11 @@ pub(super) fn paint(painter: &Painter, breaks: &[Break], palette: Palette) {
             edges.for_each(|x| _ = painter.add(Shape::line(torn(x, strip), stroke)));
         }
     }
-    let mut free = strip.left();
+}
+
+/// Labels the breaks at the bottom of the strip, which is usually empty.
+pub(super) fn lengths(painter: &Painter, breaks: &[Break], palette: Palette) {
+    let mut free = painter.clip_rect().left();
     for one in breaks {
         free = length(painter, one, free, palette).unwrap_or(free);
     }

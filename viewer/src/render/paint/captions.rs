@@ -1,13 +1,13 @@
 //! Writes the outcome or the name of each message beside its arrow, where that covers nothing.
 
-use eframe::egui::{Align2, FontId, Painter, Pos2, Rect, Vec2, pos2, vec2};
+use eframe::egui::{Align2, FontId, Pos2, Rect, Vec2, pos2, vec2};
 
 use super::arrows::{CROSS, ends, is_in_rows};
 use super::blocks::rect_of;
+use super::writer::{Side, Writer};
 use crate::data::lane::Look;
 use crate::data::scene::Fate;
-use crate::render::colors::Palette;
-use crate::render::picture::{Arrow, DISC, Picture, Placed, Reason};
+use crate::render::picture::{Arrow, DISC, Placed, Reason};
 
 /// Returns the caption of an arrow, if it has one.
 pub(crate) type Names<'a> = dyn Fn(&Arrow) -> Option<String> + 'a;
@@ -28,8 +28,9 @@ const ASIDE: [f32; 5] = [0.0, 24.0, 48.0, 96.0, 144.0];
 /// The space around the point where an arrow leaves the view, in which that gets its label.
 const AROUND_EXIT: Vec2 = vec2(320.0, 56.0);
 
-/// Paints the captions, each on a patch that hides the ticks and the cursor under it.
-pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, names: &Names<'_>) {
+/// Paints the captions. One gives way to the cursor only if it has another place.
+pub(super) fn paint(writer: &Writer<'_>, names: &Names<'_>) {
+    let Writer { painter, picture, palette, .. } = *writer;
     let is_dimmed = |index: usize| picture.past.as_ref().is_some_and(|past| !past.arrows.contains(&index));
     let is_wanted =
         |arrow: &Arrow| arrow.cut.is_none() && (arrow.reason != Reason::InView || picture.arrows.len() <= FEW);
@@ -64,9 +65,10 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, name
         };
         let (size, distances) =
             (galley.size(), if arrow.reason == Reason::Selected { &ASIDE[..] } else { &ASIDE[..1] });
-        if let Some(rect) = distances.iter().flat_map(|aside| places(arrow, size, *aside)).find(is_free) {
-            painter.rect_filled(rect.expand2(vec2(2.0, 0.0)), 2.0, palette.background());
-            painter.galley(rect.min.round(), galley, color);
+        let mut free = distances.iter().flat_map(|aside| places(arrow, size, *aside)).filter(is_free).peekable();
+        let first = free.peek().copied();
+        if let Some(rect) = free.find(|rect| !writer.is_crossed(*rect)).or(first) {
+            writer.put(rect.expand2(vec2(0.0, 1.0)), Side::Left, galley, (color, palette.background()));
             taken.push(rect.expand2(vec2(GAP, 0.0)));
         }
     }
@@ -96,7 +98,7 @@ fn places(arrow: &Arrow, size: Vec2, aside: f32) -> impl Iterator<Item = Rect> {
 }
 
 /// Whether the line passes through `rect`: their bounds overlap, and `rect` has corners on both sides of it.
-fn crosses([from, to]: [Pos2; 2], rect: Rect) -> bool {
+pub(crate) fn crosses([from, to]: [Pos2; 2], rect: Rect) -> bool {
     if !Rect::from_two_pos(from, to).intersects(rect) {
         return false;
     }

@@ -14,9 +14,11 @@ pub(super) const BACK: f32 = 0.55;
 /// The length of a link's arrowhead and the radius of its corner, in points.
 const HEAD: f32 = 9.0;
 const ROUND: f32 = 8.0;
-/// The opacity of the wide highlight under the finding's lines, and under those of its effects.
-const GLOW: f32 = 0.4;
-const GLOW_OF_EFFECTS: f32 = 0.2;
+/// The opacity of the highlight under the finding's messages, and under those of its effects.
+const GLOW: f32 = 0.25;
+const GLOW_OF_EFFECTS: f32 = 0.15;
+/// A frame would fill a block that is lower than this many points, such as the strip of a task's holds.
+const LOWEST_FRAMED: f32 = 8.0;
 
 /// Dims the rows that are unrelated to the finding.
 pub(super) fn dim(painter: &Painter, picture: &Picture, palette: Palette) {
@@ -62,33 +64,43 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     };
     let color = palette.severity(severity);
     let mut frames = Canvas::new(painter);
-    for block in picture.focus.blocks.iter().filter_map(|place| picture.blocks.get(*place)) {
-        frames.frame(rect_of(block).expand(1.0), 2.0, color);
+    let cited = picture.focus.blocks.iter().filter_map(|place| picture.blocks.get(*place)).map(rect_of);
+    for block in cited.filter(|block| block.height() >= LOWEST_FRAMED) {
+        frames.frame(block, 1.0, color);
     }
     frames.paint(painter);
+    for (from, to, kind) in links(picture) {
+        link(painter, from, to, (color, kind), palette);
+    }
+}
+
+/// The links with their ends. An end is the middle and the radius of its witness's disc.
+fn links(picture: &Picture) -> impl Iterator<Item = ((Pos2, f32), (Pos2, f32), LinkKind)> {
     let place = |event, at: (f32, f32)| {
         let witness = picture.markers.iter().find(|marker| marker.number.is_some() && marker.event == event);
         witness.map_or((pos2(at.0, at.1), 0.0), |marker| (pos2(marker.disc.0, marker.disc.1), DISC))
     };
     let focus = &picture.focus;
-    let links = [
+    let lists = [
         (&focus.effect_links, LinkKind::EffectWaits),
         (&focus.links, LinkKind::Waits),
         (&focus.races, LinkKind::Races),
     ];
-    for (links, kind) in links {
-        for Link { from, to, from_at, to_at } in links {
-            link(painter, place(*from, *from_at), place(*to, *to_at), (color, kind), palette);
-        }
-    }
+    let links = lists.into_iter().flat_map(|(links, kind)| links.iter().map(move |link| (link, kind)));
+    links.map(move |(Link { from, to, from_at, to_at }, kind)| (place(*from, *from_at), place(*to, *to_at), kind))
+}
+
+/// The straight parts of all links.
+pub(super) fn lines(picture: &Picture) -> impl Iterator<Item = [Pos2; 2]> {
+    links(picture).flat_map(|((from, _), (to, _), _)| [[from, pos2(to.x, from.y)], [pos2(to.x, from.y), to]])
 }
 
 /// Paints a wide, pale highlight under a message of the finding (`is_own`), or a weaker one under a message of its
 /// effect.
 pub(super) fn glow(painter: &Painter, arrow: &Arrow, color: Color32, is_own: bool) {
     let ends = [pos2(arrow.from.0, arrow.from.1), pos2(arrow.to.0, arrow.to.1)];
-    let (width, strength) = if is_own { (6.0, GLOW) } else { (5.0, GLOW_OF_EFFECTS) };
-    painter.line_segment(ends, Stroke::new(width, color.gamma_multiply(strength)));
+    let strength = if is_own { GLOW } else { GLOW_OF_EFFECTS };
+    painter.line_segment(ends, Stroke::new(4.0, color.gamma_multiply(strength)));
 }
 
 /// Draws an arrow from a waiter's witness marker to the holder's. It runs back along the waiter's row and then up or
@@ -114,9 +126,6 @@ fn link(painter: &Painter, from: (Pos2, f32), to: (Pos2, f32), (color, kind): (C
         vec![from + back * from_radius, corner - back * round, bend, corner + direction * round, neck]
     };
     let is_own = kind != LinkKind::EffectWaits;
-    if is_own {
-        painter.add(Shape::line(path.clone(), Stroke::new(6.0, color.gamma_multiply(GLOW))));
-    }
     painter.add(Shape::line(path.clone(), Stroke::new(4.0, palette.background())));
     painter.add(Shape::line(path, Stroke::new(if is_own { 2.0 } else { 1.2 }, color)));
     if kind == LinkKind::Races {

@@ -2,13 +2,13 @@
 //! its free space is drawn.
 
 use std::ops::Range;
-use std::sync::Arc;
 
 use eframe::egui::text::{LayoutJob, TextWrapping};
-use eframe::egui::{Color32, FontId, Galley, Painter, Pos2, Rect, TextFormat, pos2, vec2};
+use eframe::egui::{Color32, FontId, Pos2, Rect, TextFormat, pos2};
 
 use super::blocks::rect_of;
 use super::focus::BACK;
+use super::writer::{BACKING, Side, Writer};
 
 use crate::data::lane::Look;
 use crate::render::colors::{Palette, mix};
@@ -25,8 +25,6 @@ const LOW: f32 = 10.0;
 const MARGIN: f32 = 5.0;
 /// A block narrower than this many points has half of that padding.
 const TIGHT: f32 = 50.0;
-/// How far the patch under a label extends to each side, so that no line touches a letter.
-const PATCH: f32 = 3.0;
 /// The half-width of an event's mark.
 const MARK: f32 = 4.0;
 /// The font size of the labels next to marks, in points.
@@ -38,11 +36,12 @@ const NEVER_ENDS: &str = "never ends";
 const NOT_ENDED: &str = "not ended";
 
 /// Paints the labels of all blocks.
-pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labels: &Labels<'_>) {
+pub(super) fn paint(writer: &Writer<'_>, labels: &Labels<'_>) {
+    let Writer { picture, palette, .. } = *writer;
     let numbered = picture.markers.iter().filter(|marker| marker.number.is_some());
     let discs: Vec<Pos2> = numbered.map(|marker| pos2(marker.disc.0, marker.disc.1)).collect();
     let tracks = tracks(picture);
-    tracks.iter().for_each(|track| marks(painter, picture, track.clone(), palette, labels));
+    tracks.iter().for_each(|track| marks(writer, track.clone(), labels));
     let places = tracks.iter().enumerate().flat_map(|(own, track)| track.clone().map(move |index| (own, index)));
     for (own, index) in places {
         let block = &picture.blocks[index];
@@ -50,7 +49,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
         let has_words = block.piece.count == 1 && !is_low && !block.is_point();
         if has_words && block.right - block.left < NARROW {
             if let Some(last) = last_role(&picture.blocks[index..tracks[own].end]) {
-                write_after(painter, picture, last, &discs, &labels(block), palette);
+                write_after(writer, last, &discs, &labels(block));
             }
         } else if has_words {
             let mut room = beside(&discs, free(picture, &tracks, own, index));
@@ -66,15 +65,15 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette, labe
                     _ if picture.stops_early => Some(NOT_ENDED),
                     _ => Some(NEVER_ENDS),
                 };
-                let put = |room, text| put(painter, picture, palette, room, text, colors);
-                write(painter, block, room, colors.0, &labels(block), end, put);
+                write(writer, block, room, colors, &labels(block), end);
             }
         }
     }
 }
 
 /// Labels the marks that have a strip of their own, where a label fits before the next mark.
-fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Palette, labels: &Labels<'_>) {
+fn marks(writer: &Writer<'_>, track: Range<usize>, labels: &Labels<'_>) {
+    let Writer { painter, picture, palette, .. } = *writer;
     let blocks = &picture.blocks[track];
     let is_of_raft = |mark: &Placed| matches!(mark.look, Look::Vote | Look::Log | Look::Term);
     // Only the Raft events below a role have a strip of their own.
@@ -84,7 +83,7 @@ fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Pal
     }
     let next = blocks.iter().skip(1).map(|next| next.left - MARK).chain([painter.clip_rect().right()]);
     for (mark, end) in blocks.iter().zip(next) {
-        let left = mark.left + MARK + PATCH / 2.0;
+        let left = mark.left + MARK + BACKING / 2.0;
         if mark.piece.count > 1 || end - left < NARROW {
             continue;
         }
@@ -97,7 +96,8 @@ fn marks(painter: &Painter, picture: &Picture, track: Range<usize>, palette: Pal
         let galley = painter.layout_no_wrap(words, FontId::proportional(SMALL), color);
         if galley.size().x <= end - left {
             let room = Rect::from_min_max(pos2(left, mark.top), pos2(end, mark.bottom));
-            put(painter, picture, palette, room, galley, (color, palette.background()));
+            // Further right, it would seem to belong to the next mark.
+            writer.put(room.with_max_x(left + galley.size().x), Side::Left, galley, (color, palette.background()));
         }
     }
 }
@@ -113,7 +113,8 @@ fn last_role(blocks: &[Placed]) -> Option<Rect> {
 }
 
 /// Draws the longest label that fits to the right of `last`, or of the trace's end line if that is close.
-fn write_after(painter: &Painter, picture: &Picture, last: Rect, discs: &[Pos2], labels: &[String], palette: Palette) {
+fn write_after(writer: &Writer<'_>, last: Rect, discs: &[Pos2], labels: &[String]) {
+    let Writer { painter, picture, palette, .. } = *writer;
     let end = picture.end.filter(|end| (last.right()..last.right() + NARROW).contains(end));
     let left = end.unwrap_or(last.right());
     let room = Rect::from_min_max(pos2(left, last.top()), pos2(painter.clip_rect().right(), last.bottom()));
@@ -124,7 +125,7 @@ fn write_after(painter: &Painter, picture: &Picture, last: Rect, discs: &[Pos2],
     };
     if let Some(galley) = labels.iter().find_map(fits) {
         let room = room.with_min_x(room.left() + MARGIN);
-        put(painter, picture, palette, room, galley, (palette.text(), palette.background()));
+        writer.put(room, Side::Left, galley, (palette.text(), palette.background()));
     }
 }
 
@@ -206,42 +207,21 @@ fn colors(block: &Placed, is_dimmed: bool, palette: Palette) -> (Color32, Color3
     (text, if is_dimmed { mix(palette.background(), fill.color, BACK) } else { fill.color })
 }
 
-/// Draws text at the left of `room`, on an opaque patch of `ground` as shaded there. The patch covers arrows, patterns
-/// and the edges of shades, so the contrast depends on two known colors only.
-pub(super) fn put(
-    painter: &Painter,
-    picture: &Picture,
-    palette: Palette,
-    room: Rect,
-    text: Arc<Galley>,
-    (color, ground): (Color32, Color32),
-) {
-    let rect = Rect::from_min_size(pos2(room.left(), middle(painter, room, text.size().y)), text.size());
-    let ground = shaded(picture, palette, rect.center(), ground);
-    // It has the full height, because the rest of a line would look like a comma.
-    let patch = Rect::from_x_y_ranges(rect.x_range().expand(PATCH), room.y_range());
-    let patch = patch.intersect(room.expand2(vec2(1.0, -1.0)));
-    painter.rect_filled(patch, 0.0, ground);
-    painter.galley_with_override_text_color(rect.min, text, Palette::legible(color, ground));
-}
-
-/// How the color `ground` looks at a position, which an outage may shade.
-fn shaded(picture: &Picture, palette: Palette, at: Pos2, ground: Color32) -> Color32 {
-    picture.shade_at(at.x, at.y).map_or(ground, |shade| ground.blend(palette.shade(shade.coverage)))
-}
-
 /// Draws the longest of `labels` that fits, and `end` after it if there is room for both. A shorter label is used
-/// to make room for `end`, but not the shortest of several.
+/// to make room for `end` or to stay clear of lines, but not the shortest of several.
 fn write(
-    painter: &Painter,
+    writer: &Writer<'_>,
     block: &Placed,
     room: Rect,
-    color: Color32,
+    colors: (Color32, Color32),
     labels: &[String],
     end: Option<&str>,
-    put: impl Fn(Rect, Arc<Galley>),
 ) {
+    let painter = writer.painter;
+    let color = colors.0;
     let font = FontId::proportional(match room.height() {
+        // A crash of a second in a test of half a minute still gets its word.
+        _ if block.look == Look::Down && room.width() < TIGHT => SMALL,
         ..13.0 => SMALL,
         ..15.0 => 11.0,
         _ => 12.0,
@@ -251,17 +231,24 @@ fn write(
     let mut left = room.left() + margin;
     let right = room.right() - margin;
     let end = end.map(|end| painter.layout_no_wrap(end.to_owned(), FontId::proportional(11.0), color));
-    let fits = |labels: &[String], room: f32| {
-        let labels = labels.iter().filter(|label| !label.is_empty() && !is_too_long(label, font.size, room));
-        labels
-            .map(|label| painter.layout_no_wrap(label.clone(), font.clone(), color))
-            .find(|galley| galley.size().x <= room)
+    let worthy = &labels[..labels.len().saturating_sub(1).max(1).min(labels.len())];
+    let fits = |labels: &[String], limit: f32| {
+        let width = limit - left;
+        let room = room.with_min_x(left).with_max_x(limit);
+        let likely = labels.iter().enumerate().filter(|(_, it)| !it.is_empty() && !is_too_long(it, font.size, width));
+        let galleys = likely.map(|(index, label)| (index, painter.layout_no_wrap(label.clone(), font.clone(), color)));
+        let mut fitting = galleys.filter(|(_, galley)| galley.size().x <= width).peekable();
+        let longest = fitting.peek()?.1.clone();
+        let mut choices = fitting.take_while(|(index, _)| *index < worthy.len()).map(|(_, galley)| galley);
+        choices.find(|galley| writer.clear_place(room, Side::Left, galley.size().x).is_some()).or(Some(longest))
     };
-    let beside = end.as_ref().and_then(|end| {
-        let worthy = &labels[..labels.len().saturating_sub(1).max(1).min(labels.len())];
-        fits(worthy, right - left - 4.0 * MARGIN - end.size().x)
-    });
-    let written = beside.or_else(|| fits(labels, right - left));
+    let before_end = end.as_ref().map(|end| right - 4.0 * MARGIN - end.size().x);
+    let beside = before_end.and_then(|before_end| fits(worthy, before_end));
+    let limit = match before_end {
+        Some(before_end) if beside.is_some() => before_end,
+        _ => right,
+    };
+    let written = beside.or_else(|| fits(labels, right));
     // If even the shortest label does not fit, truncate it. A part of a number would be another number.
     let has_numbers =
         block.look.is_role() || matches!(block.look, Look::NoLeader | Look::Down | Look::Fault | Look::Unreliable);
@@ -272,16 +259,12 @@ fn write(
         painter.layout_job(job)
     });
     if let Some(galley) = written.or(cut) {
-        let room = room.with_min_x(left);
-        left += galley.size().x + 3.0 * MARGIN;
-        put(room, galley);
+        left = writer.put(room.with_min_x(left).with_max_x(limit), Side::Left, galley, colors).right() + 3.0 * MARGIN;
     }
-    if let Some(galley) = end {
-        let at = right - galley.size().x - MARGIN;
+    let rest = room.with_min_x(left).with_max_x(right - MARGIN);
+    if let Some(galley) = end.filter(|end| end.size().x <= rest.width()) {
         // What never ends runs into the end of the trace, where the cursor and the last messages are.
-        if at >= left {
-            put(room.with_min_x(if block.look.is_role() { at } else { left }), galley);
-        }
+        writer.put(rest, if block.look.is_role() { Side::Right } else { Side::Left }, galley, colors);
     }
 }
 
@@ -289,12 +272,6 @@ fn write(
 /// of the font's size.
 fn is_too_long(text: &str, size: f32, room: f32) -> bool {
     text.bytes().filter(u8::is_ascii_alphanumeric).count() as f32 * size / 5.0 > room
-}
-
-fn middle(painter: &Painter, room: Rect, height: f32) -> f32 {
-    let y = room.center().y - height / 2.0;
-    let pixels_per_point = painter.pixels_per_point();
-    Pos2::new(0.0, (y * pixels_per_point).round() / pixels_per_point).y
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use peerscope_trace::model::Ending;
 
 use super::blocks::{outlined_candidacy, rect_of};
 use super::canvas::Canvas;
-use super::labels;
+use super::writer::{BACKING, Side, Writer};
 use crate::data::lane::Look;
 use crate::render::colors::Palette;
 use crate::render::picture::{Picture, Shade};
@@ -16,7 +16,7 @@ pub(crate) type Endings<'a> = dyn Fn(&Shade) -> Option<Ending> + 'a;
 
 /// The height of the line, and the narrowest shade with a name, in points.
 const LINE: f32 = 1.0;
-const NAMED: f32 = 36.0;
+const NAMED: f32 = 30.0;
 
 /// Paints the washes and lines.
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
@@ -42,16 +42,17 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
 }
 
 /// Names each outage that leaves a gap in the roles. Otherwise the label of the role does.
-pub(super) fn names(painter: &Painter, picture: &Picture, endings: &Endings<'_>, palette: Palette) {
+pub(super) fn names(writer: &Writer<'_>, endings: &Endings<'_>) {
+    let Writer { painter, picture, palette, .. } = *writer;
     for shade in picture.shades.iter().filter(|shade| shade.count == 1 && area(shade).width() >= NAMED) {
-        let room = area(shade).shrink2(vec2(6.0, 0.0));
+        let room = area(shade).shrink2(vec2(BACKING, 0.0));
         if picture.blocks.iter().any(|block| rect_of(block).intersects(room.shrink(LINE))) {
             continue;
         }
-        let layout = |name: String| painter.layout_no_wrap(name, FontId::proportional(12.0), palette.text());
+        let layout = |name: String| painter.layout_no_wrap(name, FontId::proportional(11.0), palette.text());
         let mut texts = wordings(shade, endings(shade)).into_iter().map(layout);
         if let Some(text) = texts.find(|text| text.size().x <= room.width()) {
-            labels::put(painter, picture, palette, room, text, (palette.text(), palette.background()));
+            writer.put(room, Side::Left, text, (palette.text(), palette.background()));
         }
     }
 }

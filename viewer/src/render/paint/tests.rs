@@ -179,8 +179,8 @@ fn unrelated_lanes_are_dimmed_and_cited_blocks_framed() {
         back.g() < held.g() && back.g() > dark().background().g(),
         "{back:?} is not between {held:?} and the ground"
     );
-    assert_eq!(pixel(&after, 200, 19), dark().severity(Severity::Error), "a frame");
-    assert_ne!(pixel(&before, 200, 19), dark().severity(Severity::Error));
+    assert_eq!(pixel(&after, 200, 20), dark().severity(Severity::Error), "a frame");
+    assert_ne!(pixel(&before, 200, 20), dark().severity(Severity::Error));
 }
 
 #[test]
@@ -353,4 +353,41 @@ fn a_candidate_that_is_cut_off_keeps_its_outline() {
     let fill = dark().fill(Look::Candidate);
     assert_eq!(Some(pixel(&image, 50, 43)), fill.outline);
     assert_ne!(pixel(&image, 50, 32), fill.color);
+}
+
+/// The area of the only label of `shown`, with the cursor at `cursor`.
+fn label_area(shown: &Picture, cursor: Option<f32>) -> Rect {
+    let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(400.0, 200.0));
+    let mut output = Context::default().run_ui(RawInput::default(), |ui| {
+        let extras = Extras { cursor, ..Extras::NONE };
+        picture(&ui.painter_at(rect), shown, dark(), &|_| vec!["leader · term 2".into()], extras, &|| ());
+    });
+    output.textures_delta.clear();
+    let mut texts = output.shapes.iter().filter(|it| matches!(it.shape, Shape::Text(_)));
+    texts.next().expect("there is a label").shape.visual_bounding_rect()
+}
+
+#[test]
+fn a_label_moves_past_the_lines_that_would_cross_it() {
+    let plain = of_blocks(vec![block(Look::Held, 0.0, 400.0)]);
+    let home = label_area(&plain, None);
+    assert_eq!(label_area(&plain, Some(300.0)), home, "a line elsewhere moves nothing");
+    assert!(label_area(&plain, Some(40.0)).left() > 43.0, "the cursor");
+    let arrows = vec![arrow(Fate::Arrived, (20.0, 0.0), (120.0, 100.0))];
+    assert!(label_area(&Picture { arrows, ..plain.clone() }, None).left() > 64.0, "an arrow");
+    let link = Link { from: EventId(1), to: EventId(0), from_at: (2.0, 32.0), to_at: (150.0, 100.0) };
+    let focus = Focus { links: vec![link], ..Focus::default() };
+    assert!(label_area(&Picture { focus, ..plain }, None).left() > 153.0, "a link along the row");
+    let full = of_blocks(vec![block(Look::Held, 0.0, 110.0)]);
+    assert_eq!(label_area(&full, Some(40.0)), home, "it stays in its block, and hides the line");
+}
+
+#[test]
+fn a_label_gets_shorter_to_stay_clear_but_not_shortest() {
+    let arrows = vec![arrow(Fate::Arrived, (100.0, 0.0), (100.0, 100.0))];
+    let shown = Picture { arrows, ..of_blocks(vec![block(Look::Held, 0.0, 200.0)]) };
+    let image = |labels: &[&str]| painted(&shown, dark(), &|_| labels.iter().map(|it| (*it).into()).collect()).0.rgba;
+    let long = "ticker holds the lock · 2 wait";
+    assert!(image(&[long, "ticker · 2 wait", "t"]) == image(&["ticker · 2 wait"]));
+    assert!(image(&[long, "t"]) == image(&[long]));
 }

@@ -17,7 +17,8 @@ fn labels_have_the_unit_and_the_decimals_of_their_step() {
     assert_eq!(labels(Span::new(0, 600_000), 300.0), ["0 µs", "200 µs", "400 µs"]);
     assert_eq!(labels(Span::new(1_190_000, 1_290_000), 500.0), ["1.20 ms", "1.22 ms", "1.24 ms", "1.26 ms", "1.28 ms"]);
     assert_eq!(labels(Span::new(-500_000_000, 2_500_000_000), 400.0), ["0 s", "1 s", "2 s"]);
-    assert_eq!(labels(Span::new(5_000_000_000, 5_000_000_020), 300.0), ["5000.00000 ms", "5000.00001 ms"]);
+    assert_eq!(labels(Span::new(5_000_000_000, 5_000_000_020), 300.0), ["5.00000000 s", "5.00000001 s"]);
+    assert_eq!(labels(Span::new(900_000_000, 1_200_000_000), 300.0), ["0.9 s", "1.0 s", "1.1 s"]);
 }
 
 #[test]

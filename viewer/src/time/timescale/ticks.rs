@@ -4,7 +4,7 @@
 
 use peerscope_trace::text::time_of_day::{self, DAY};
 
-use super::{Tick, TimeScale};
+use super::{Span, Tick, TimeScale};
 
 /// The least distance between two labels, in points.
 const DISTANCE: f64 = 90.0;
@@ -20,8 +20,8 @@ impl TimeScale {
     /// Returns the ticks of the axis: major ones, labeled with the trace's clock time as in logs and findings, and
     /// unlabeled minor ones between them. Labels do not overlap.
     pub fn ticks(&self) -> Vec<Tick> {
-        let largest = i128::from(self.visible.begin).abs().max((i128::from(self.visible.end) - 1).abs());
-        self.ticks_from(0, steps(), |ns, step| label(ns, step, largest))
+        let largest = self.visible.largest();
+        self.ticks_from(0, steps(), |ns, step| ruler_time(ns, step.power, largest))
     }
 
     /// Like [`Self::ticks`], for a log that starts `at_start` ns after midnight.
@@ -64,6 +64,7 @@ impl TimeScale {
     ///
     /// The ticks have times of day for a log that has one `at_start`.
     pub(crate) fn adjusted_ticks(&self, at_start: Option<u64>, says: impl Fn(i64) -> (i64, i64)) -> Vec<Tick> {
+        let largest = Span::new(says(self.visible.begin).1, says(self.visible.end).1).largest();
         let points_per_ns = 1.0 / self.ns_per_point();
         let Some(step) = steps().find(|step| step.ns as f64 * points_per_ns >= WIDE) else { return Vec::new() };
         let (begin, end) = (i128::from(self.visible.begin), i128::from(self.visible.end) - 1);
@@ -84,7 +85,7 @@ impl TimeScale {
         let step = Step { ns: 10_i128.pow(power), times: 1, power };
         let label = |moment: i128| match at_start {
             Some(at_start) => label_of_day(moment + i128::from(at_start), step),
-            None => label(moment, step, moment.abs()),
+            None => ruler_time(moment, power, largest),
         };
         lines.into_iter().map(|(x, moment)| Tick { x, label: label(moment.into()) }).collect()
     }
@@ -134,17 +135,24 @@ fn label_of_day(ns: i128, step: Step) -> String {
     if days != 0 && step.ns >= HOUR { format!("{time} {days:+} d") } else { time }
 }
 
-/// Formats a time with as many decimals as the step needs. The unit is ms, so that the number matches reports and other
-/// panels, unless the step is at least a second, or the `largest` time that shares the unit is below a millisecond.
-fn label(ns: i128, step: Step, largest: i128) -> String {
+impl Span {
+    /// The greatest distance of its times from zero.
+    pub(crate) fn largest(self) -> i128 {
+        i128::from(self.begin).abs().max((i128::from(self.end) - 1).abs())
+    }
+}
+
+/// Formats a time on the ruler, with the decimals that resolve ten to the `resolution` ns. All of its times have the
+/// unit that suits the `largest` of them.
+pub(crate) fn ruler_time(ns: i128, resolution: u32, largest: i128) -> String {
     let (power, name) = match largest {
-        _ if step.power >= 9 => (9, "s"),
         ..=1_000 => (0, "ns"),
         1_001..1_000_000 => (3, "µs"),
-        _ => (6, "ms"),
+        1_000_000..SECOND => (6, "ms"),
+        _ => (9, "s"),
     };
     let per_unit = 10_i128.pow(power);
-    let decimals = power.saturating_sub(step.power) as usize;
+    let decimals = power.saturating_sub(resolution) as usize;
     let sign = if ns < 0 { "-" } else { "" };
     let (whole, rest) = (ns.abs() / per_unit, ns.abs() % per_unit);
     if decimals == 0 {

@@ -11,7 +11,7 @@ use crate::control::tab::Tab;
 use crate::render::colors::Palette;
 
 /// The least and the greatest share of the height that the timeline has until the user drags its divider.
-const TIMELINE_SHARE: (f32, f32) = (0.40, 0.56);
+const TIMELINE_SHARE: (f32, f32) = (0.44, 0.56);
 /// The share of the width that the tabs have until then.
 const TABS_SHARE: f32 = 0.6;
 /// A dragged divider leaves each side at least this share.

@@ -57,13 +57,13 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, commands
 /// Paints the cursor's line over the whole height of `painter`.
 pub(super) fn line(timeline: &Timeline<'_>, painter: &Painter) {
     let mut canvas = Canvas::new(painter);
-    canvas.vertical(
-        timeline.scale.x(place(timeline)),
-        painter.clip_rect().y_range(),
-        1.0,
-        timeline.palette.selection(),
-    );
+    canvas.vertical(x(timeline), painter.clip_rect().y_range(), 1.0, timeline.palette.selection());
     canvas.paint(painter);
+}
+
+/// The x coordinate of the cursor's line.
+pub(super) fn x(timeline: &Timeline<'_>) -> f32 {
+    timeline.scale.x(place(timeline))
 }
 
 /// The position of the cursor. Until the user places it, it is at the end of what is in view.

@@ -1,10 +1,8 @@
 //! Draws the gutter, the column of lane names on the left of the timeline. Each name has a tooltip, and an
 //! accessibility node that describes the lane to screen readers.
 
-use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{
-    Align2, Color32, CursorIcon, FontId, Painter, Pos2, Rect, Response, Role, Sense, Stroke, TextFormat, Ui,
-    WidgetInfo, pos2, vec2,
+    Align2, Color32, CursorIcon, FontId, Painter, Pos2, Rect, Response, Role, Sense, Stroke, Ui, WidgetInfo, pos2, vec2,
 };
 
 use super::{Timeline, clipped, dragging, menu, moment};
@@ -14,12 +12,13 @@ use crate::data::lane::{Lane, Place, Subject};
 use crate::data::words;
 use crate::render::layout::{HEADING, RowOf, extent, has_points_below};
 use crate::render::paint::Canvas;
+use crate::render::paint::elided;
 use crate::render::picture::{Picture, Row};
 use crate::time::axis::Axis;
 
 /// The default share of the window's width: for peers, whose names are short, and for tasks and locks.
-const SHARE_FOR_PEERS: f32 = 0.08;
-const SHARE_FOR_TASKS: f32 = 0.14;
+pub(super) const SHARE_FOR_PEERS: f32 = 0.1;
+const SHARE_FOR_TASKS: f32 = 0.15;
 /// The range of the default width, in points. The user may drag it down to the first.
 const LEAST: f32 = 96.0;
 const MOST: f32 = 220.0;
@@ -281,12 +280,9 @@ fn accessible_label(timeline: &Timeline<'_>, picture: &Picture, lane: usize) -> 
     format!("lane {}, {group}, {} blocks{there}", what.label, own.count())
 }
 
-/// Draws one line of text in `room`, truncated to fit.
+/// Draws one line of text in `room`, shortened to fit.
 fn text(painter: &Painter, room: Rect, text: &str, size: f32, color: Color32) {
-    let format = TextFormat::simple(FontId::proportional(size), color);
-    let mut job = LayoutJob::single_section(clipped(text.to_owned()), format);
-    job.wrap = TextWrapping::truncate_at_width((room.width() - 4.0).max(1.0));
-    let galley = painter.layout_job(job);
+    let galley = elided(painter, &clipped(text.to_owned()), FontId::proportional(size), color, room.width() - 4.0);
     let at = pos2(room.left(), room.center().y - galley.size().y / 2.0);
     painter.galley(at.round(), galley, color);
 }

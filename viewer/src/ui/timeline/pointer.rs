@@ -30,7 +30,7 @@ fn strip() -> Id {
 }
 
 /// Paints the pointer feedback over the strip.
-pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, strip: &Response) {
+pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, facts: &Facts<'_>, picture: &Picture, strip: &Response) {
     ui.data_mut(|data| data.insert_temp(self::strip(), (timeline.parts.strip, timeline.scale)));
     let Some(at) = strip.hover_pos() else { return };
     let painter = ui.painter_at(timeline.parts.strip);
@@ -44,7 +44,7 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui, picture: &Picture, strip: &
         let ends = [pos2(arrow.from.0, arrow.from.1), pos2(arrow.to.0, arrow.to.1)];
         painter.line_segment(ends, Stroke::new(6.0, timeline.palette.glow().gamma_multiply(GLOW)));
     } else if let Some(placed) = picture.block_at(at.x, at.y) {
-        timeline.loaded.run.facts(|facts| lock(timeline, &painter, facts, picture, placed));
+        lock(timeline, &painter, facts, picture, placed);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Draws the time range that the user has marked on the timeline, labeled with its duration, its number of events and
 //! their rate.
 
-use eframe::egui::{Align2, FontId, Rect, Role, Sense, Ui, WidgetInfo, pos2, vec2};
+use eframe::egui::{Align2, FontId, Painter, Rect, Role, Sense, Ui, WidgetInfo, pos2, vec2};
 
 use super::Timeline;
 use crate::data::words::{self, names};
@@ -11,7 +11,19 @@ use crate::time::timescale::Span;
 /// The label's distance from the top of the strip, in points.
 const BELOW: f32 = 12.0;
 
-/// Shows the marked range over the strip.
+/// Paints the edges of the marked range, and the line that joins them.
+pub(super) fn edges(timeline: &Timeline<'_>, painter: &Painter) {
+    let Some(range) = timeline.state.range else { return };
+    let strip = timeline.parts.strip;
+    let [left, right] = [range.begin, range.end].map(|at| timeline.scale.x(at));
+    let mut canvas = Canvas::new(painter);
+    canvas.vertical(left, strip.y_range(), 1.0, timeline.palette.accent());
+    canvas.vertical(right, strip.y_range(), 1.0, timeline.palette.accent());
+    canvas.horizontal((left..=right).into(), strip.top() + BELOW, 1.0, timeline.palette.accent());
+    canvas.paint(painter);
+}
+
+/// Tints the marked range, and labels it.
 pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui) {
     let Some(range) = timeline.state.range else { return };
     let (strip, palette) = (timeline.parts.strip, timeline.palette);
@@ -23,9 +35,6 @@ pub(super) fn show(timeline: &Timeline<'_>, ui: &Ui) {
     let mut canvas = Canvas::new(&painter);
     let rect = Rect::from_min_max(pos2(left, strip.top()), pos2(right, strip.bottom()));
     canvas.rect(rect, palette.range());
-    canvas.vertical(left, rect.y_range(), 1.0, palette.accent());
-    canvas.vertical(right, rect.y_range(), 1.0, palette.accent());
-    canvas.horizontal(rect.x_range(), strip.top() + BELOW, 1.0, palette.accent());
     canvas.paint(&painter);
     // Show the duration in clock time on every axis.
     let (scene, trace) = (&timeline.loaded.scene, timeline.loaded.run.trace());

@@ -139,7 +139,7 @@ impl Desk {
     }
 
     fn parts(&self) -> Parts {
-        let gutter = (self.size.0 * 0.08).max(96.0);
+        let gutter = (self.size.0 * gutter::SHARE_FOR_PEERS).max(96.0);
         // A root Ui has no margin of its own.
         let all = Rect::from_min_size(Pos2::ZERO, vec2(self.size.0, self.size.1));
         Parts::new(all, gutter, self.state.layout.height())
@@ -349,9 +349,9 @@ fn axis_shows_the_time_at_the_pointer() {
     let strip = desk.parts().strip;
     let scale = TimeScale { visible: desk.state.view, left: strip.left(), width: strip.width() };
     let at = pos2(scale.x(500_000).round(), strip.bottom() - 5.0);
-    let time = words::moment(scale.at(at.x), scale.ns_per_point());
-    assert!((time.starts_with("50") || time.starts_with("49")) && time.ends_with(" µs"), "{time}");
-    assert!(desk.words_at(at).contains(&time));
+    let words = desk.words_at(at);
+    let is_time = |word: &String| ["0.500", "0.499"].iter().any(|it| word.starts_with(it)) && word.ends_with(" ms");
+    assert!(words.iter().any(is_time), "it has the unit of the ticks: {words:?}");
 }
 
 #[test]

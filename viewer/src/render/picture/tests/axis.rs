@@ -31,7 +31,7 @@ fn ticks(picture: &Picture) -> Vec<(f32, &str)> {
 fn idle_time_is_a_narrow_break_with_its_duration() {
     let picture = seen(Axis::Compressed, Span::new(0, 1_000));
     assert_eq!(picture.breaks, [Break { left: 400.0, right: 416.0, length: 999_700 }]);
-    let labels = [(100.0, "0 ns"), (300.0, "200 ns"), (500.0, "1.00008 ms"), (700.0, "1.00028 ms")];
+    let labels = [(100.0, "0.00000 ms"), (300.0, "0.00020 ms"), (500.0, "1.00008 ms"), (700.0, "1.00028 ms")];
     assert_eq!(ticks(&picture)[..4], labels, "ticks show clock time on both sides");
     assert_eq!(seen(Axis::Compressed, Span::new(0, 10_000)).breaks, [], "too narrow to be seen");
     assert_eq!(seen(Axis::Real, Span::new(0, 1_000)).breaks, []);
@@ -45,5 +45,5 @@ fn causal_axis_places_each_event_after_its_causes() {
     let steps = [0, 1, 2, 3, 4, 5].map(|step| (step * 1_000 + 3) / 7);
     assert!(lines.is_subset(&BTreeSet::from(steps)), "{lines:?}");
     let labels: Vec<&str> = ticks(&picture).iter().map(|(_, label)| *label).collect();
-    assert_eq!(labels[..4], ["0 ns", "100 ns", "300 ns", "1.000000 ms"]);
+    assert_eq!(labels[..4], ["0.000000 ms", "0.000100 ms", "0.000300 ms", "1.000000 ms"]);
 }
