@@ -56,6 +56,18 @@ impl Piece {
         let ends_there = self.count > 1 && self.end == visible.begin;
         ends_there || walk::touches(self.begin, self.end, visible)
     }
+
+    /// Extends the piece by the blocks of `next`, which follow its own. It keeps its grade and its longest block.
+    #[must_use]
+    pub fn with(self, next: Piece) -> Piece {
+        Piece {
+            count: self.count + next.count,
+            begin: self.begin.min(next.begin),
+            end: self.end.max(next.end),
+            busy: self.busy.saturating_add(next.busy),
+            ..self
+        }
+    }
 }
 
 /// A level of detail: which blocks are merged, and on which grid.

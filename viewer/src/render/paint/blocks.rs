@@ -1,6 +1,8 @@
 //! Paints the blocks of the timeline (roles, waits, lock holds and so on), merged runs of small blocks, and the marks
 //! of single events. They all go into one mesh, which is cheaper than separate shapes.
 
+use std::collections::BTreeMap;
+
 use eframe::egui::{Painter, Rect, pos2, vec2};
 
 use super::canvas::Canvas;
@@ -22,9 +24,11 @@ const LABELED_FOLLOWER: f32 = 100.0;
 pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     let mut canvas = Canvas::new(painter);
     canvas.reserve(2 * picture.blocks.len());
+    // Roles alternate, and computing the contrasts of a fill takes longer than painting a block.
+    let mut fills = BTreeMap::new();
     for alike in picture.blocks.chunk_by(|one, next| one.look == next.look) {
-        let fill = palette.fill(alike[0].look);
-        for block in alike {
+        let fill = *fills.entry(alike[0].look).or_insert_with_key(|look| palette.fill(*look));
+        for block in alike.iter().filter(|block| block.left < block.right) {
             if block.is_point() {
                 // The fill of a lasting fault is too pale for a tick.
                 tick(&mut canvas, block, if block.look == Look::Fault { palette.fill(Look::Other) } else { fill });

@@ -17,7 +17,7 @@ pub(super) struct Source<'a> {
     pub(super) id: SourceId,
     pub(super) fold: &'a Fold,
     pub(super) times: Box<dyn Fn(usize) -> (i64, i64) + 'a>,
-    /// Whether merged pieces of one grade become one if no gap between them would be seen, which makes a dense track cheap.
+    /// Whether narrow pieces become one if that looks the same, which makes a dense track cheap.
     pub(super) joins: bool,
 }
 
@@ -25,25 +25,41 @@ impl Source<'_> {
     /// Returns the pieces, or `None` if there are more than `most`.
     pub(super) fn pieces(&self, visible: Span, grain: Grain, most: usize) -> Option<Vec<Piece>> {
         let mut pieces: Vec<Piece> = Vec::new();
-        let is_merged = |piece: &Piece| piece.count > 1 || piece.busy < grain.smallest;
-        let touch = |one: &Piece, next: &Piece| {
-            let follows = one.first + one.count == next.first && one.grade == next.grade;
-            follows && next.begin.saturating_sub(one.end) < grain.smallest
-        };
         let went = self.fold.try_pieces(visible, grain, &self.times, |piece| {
-            match pieces
-                .last_mut()
-                .filter(|last| self.joins && is_merged(last) && is_merged(&piece) && touch(last, &piece))
-            {
-                Some(last) => {
-                    (last.begin, last.end) = (last.begin.min(piece.begin), last.end.max(piece.end));
-                    (last.count, last.busy) = (last.count + piece.count, last.busy.saturating_add(piece.busy));
-                }
-                None => pieces.push(piece),
+            if self.joins {
+                join(&mut pieces, piece, grain.smallest);
+            } else {
+                pieces.push(piece);
             }
             if pieces.len() > most { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         went.is_continue().then_some(pieces)
+    }
+}
+
+/// Appends `next`, as a part of the pieces before it if the screen could not show the difference. `smallest` is the time
+/// that is too short to see.
+fn join(pieces: &mut Vec<Piece>, mut next: Piece, smallest: i64) {
+    let is_unseen = |from: i64, to: i64| to.saturating_sub(from) < smallest;
+    let is_narrow = |piece: &Piece| piece.count > 1 || piece.busy < smallest.saturating_mul(2);
+    let precedes = |last: &Piece, next: &Piece| last.first + last.count == next.first;
+    if !is_narrow(&next) {
+        return pieces.push(next);
+    }
+    let is_covered = |last: &mut Piece| {
+        let is_below = is_unseen(last.begin, last.end) && is_unseen(last.begin, next.begin);
+        precedes(last, &next) && is_below && last.grade < next.grade
+    };
+    if let Some(covered) = pieces.pop_if(is_covered) {
+        next = Piece { longest: next.longest, grade: next.grade, ..covered.with(next) };
+    }
+    let is_continued = |last: &&mut Piece| {
+        let is_alike = is_narrow(last) && last.grade == next.grade;
+        precedes(last, &next) && is_alike && is_unseen(last.end, next.begin)
+    };
+    match pieces.last_mut().filter(is_continued) {
+        Some(last) => *last = last.with(next),
+        None => pieces.push(next),
     }
 }
 
@@ -141,6 +157,23 @@ mod tests {
         assert_eq!(counts(&pieces), [2, 100_000, 2], "all are shown");
         assert_eq!((pieces[0].len(), pieces[2].len()), (2, 2), "sparse tracks stay as they are");
         assert!((1_000..=2_996).contains(&pieces[1].len()), "{} pieces", pieces[1].len());
+    }
+
+    #[test]
+    fn narrow_pieces_are_joined_unless_that_would_hide_a_gap_or_a_higher_grade() {
+        let joined = |blocks: &[(i64, i64, u8)]| {
+            let grades = Vec::from_iter(blocks.iter().map(|block| block.2));
+            let times = |index: usize| (blocks[index].0, blocks[index].1);
+            let fold = Fold::new(blocks.len(), times).graded(grades);
+            let source = Source { id: (0, 0), fold: &fold, times: Box::new(times), joins: true };
+            let pieces = source.pieces(Span::new(0, 10_000), Grain::new(64), usize::MAX).unwrap();
+            Vec::from_iter(pieces.iter().map(|piece| (piece.begin, piece.end, piece.grade)))
+        };
+        assert_eq!(joined(&[(0, 100, 4), (100, 101, 0), (101, 200, 4)]), [(0, 200, 4)]);
+        assert_eq!(joined(&[(0, 100, 0), (100, 101, 4), (101, 200, 0)]).len(), 3);
+        assert_eq!(joined(&[(0, 100, 4), (100, 200, 0), (200, 300, 4)]).len(), 3);
+        assert_eq!(joined(&[(0, 100, 0), (200, 300, 0)]).len(), 2);
+        assert_eq!(joined(&[(0, 500, 0), (500, 1_000, 0)]).len(), 2);
     }
 
     #[test]
