@@ -3,6 +3,7 @@
 
 mod context;
 mod echoes;
+mod killed;
 mod last;
 mod output;
 mod repeats;
@@ -21,6 +22,7 @@ use peerscope_trace::text::duration;
 
 pub use self::context::DefaultLines;
 use self::context::{News, Peers, is_go, test_of};
+pub use self::killed::Killed;
 pub use self::last::{LastLines, last_lines};
 use self::output::{Output, Unrecorded};
 use self::repeats::Repeats;

@@ -27,6 +27,8 @@ const NARROWEST_LANE: f32 = 62.0;
 const NARROWEST_WORDS: f32 = 200.0;
 /// How far before its lane a lost message ends, which is outside the hatching of a peer that is cut off.
 const SHORT_OF_LANE: f32 = 24.0;
+/// A label beside a bar keeps this far from other lanes, so that it is plain whose it is.
+const CLEARANCE: f32 = 18.0;
 /// The radius of a step's mark.
 pub(crate) const MARK: f32 = 9.0;
 
@@ -127,6 +129,24 @@ impl Diagram {
         Rect::from_x_y_ranges(left..=left + width, top_of(bar.halves.start)..=top_of(bar.halves.end) - 1.0)
     }
 
+    /// Returns the lines around a row. They have gaps for the labels that reach into the next row.
+    pub(crate) fn frame(&self, row: usize) -> Vec<[Pos2; 2]> {
+        let frame = Rect::from_x_y_ranges(0.0..=self.size.x, self.rows[row]).shrink(0.5);
+        let mut lines = vec![[frame.left_top(), frame.left_bottom()], [frame.right_top(), frame.right_bottom()]];
+        for y in [frame.top(), frame.bottom()] {
+            let labels = self.labels.iter().filter(|label| label.is_on_lanes && label.rect.y_range().contains(y));
+            let mut gaps = Vec::from_iter(labels.map(|label| label.rect.x_range().expand(2.0)));
+            gaps.sort_by(|one, other| one.min.total_cmp(&other.min));
+            let mut left = frame.left();
+            for gap in gaps {
+                lines.push([pos2(left, y), pos2(gap.min, y)]);
+                left = gap.max;
+            }
+            lines.push([pos2(left, y), pos2(frame.right(), y)]);
+        }
+        lines
+    }
+
     fn put(&mut self, galley: Arc<Galley>, align: Align2, at: Pos2) {
         self.labels.push(Label { rect: align.anchor_size(at, galley.size()), galley, is_on_lanes: false });
     }
@@ -174,15 +194,16 @@ impl Diagram {
         let lines = Vec::from_iter(story.arrows.iter().map(|arrow| [self.at(arrow.from), self.end(arrow)]));
         let is_crossed = |rect: &Rect| lines.iter().any(|line| crosses(*line, *rect));
         let mut labels = Vec::new();
-        let mut place = |text: &str, color: Color32, anchors: Vec<(Align2, Pos2)>| {
+        let mut place = |text: &str, color: Color32, anchors: Vec<(Align2, Pos2)>, lane: Option<usize>| {
             // A label that fits nowhere loses its last part. The words of its step have everything.
             let shorter = text.rmatch_indices([',', ':']).map(|(end, _)| &text[..end]);
             for text in [text].into_iter().chain(shorter).filter(|text| !text.is_empty()) {
                 let galley = line(painter, text, SMALL_TEXT, band.span(), color);
                 let rects = anchors.iter().map(|(align, at)| align.anchor_size(*at, galley.size()));
                 let mut free = rects.filter(|it| area.contains_rect(*it) && !taken.iter().any(|at| at.intersects(*it)));
-                if let Some(rect) = free.find(|it| !is_crossed(it)) {
-                    taken.push(rect.expand2(vec2(4.0, 0.0)));
+                let is_clear = |rect: &Rect| lane.is_none_or(|lane| self.belongs_to(story, lane, *rect));
+                if let Some(rect) = free.find(|it| !is_crossed(it) && is_clear(it)) {
+                    taken.push(rect.expand2(vec2(4.0, 2.0)));
                     labels.push(Label { rect, galley, is_on_lanes: true });
                     break;
                 }
@@ -197,12 +218,12 @@ impl Diagram {
             let corners = [Align2::LEFT_BOTTOM, Align2::RIGHT_BOTTOM, Align2::LEFT_TOP, Align2::RIGHT_TOP];
             let beside = |at: Pos2| corners.map(|align| (align, at - 2.0 * align.to_sign()));
             let anchors = centered.chain(along.into_iter().flat_map(beside));
-            place(&arrow.label, arrow_color(arrow.kind, palette), anchors.collect());
+            place(&arrow.label, arrow_color(arrow.kind, palette), anchors.collect(), None);
         }
         let mut bars = Vec::from_iter(&story.bars);
         bars.sort_by_key(|bar| (!matches!(bar.kind, BarKind::Pause | BarKind::Operation), bar.halves.len()));
         for bar in bars {
-            let rect = self.bar(bar).union(Rect::from_center_size(self.bar(bar).center(), vec2(2.0 * MARK, 0.0)));
+            let rect = self.with_neighbors(story, bar);
             let heights = (0..=(rect.height() / 6.0) as usize).map(|step| rect.top() + 2.0 + 6.0 * step as f32);
             let mut sides = [(Align2::LEFT_TOP, rect.right() + 3.0), (Align2::RIGHT_TOP, rect.left() - 3.0)];
             // The outer side of a lane has no arrows.
@@ -213,9 +234,28 @@ impl Diagram {
             anchors.extend(heights.map(|y| (Align2::CENTER_TOP, pos2(self.lanes[bar.lane], y))));
             let color =
                 if bar.kind == BarKind::Pause { palette.severity(Severity::Warning) } else { palette.text_weak() };
-            place(&bar.label, color, anchors);
+            place(&bar.label, color, anchors, Some(bar.lane));
         }
         self.labels.extend(labels);
+    }
+
+    /// Returns the area of `bar`, widened by the marks and the other bars that its lane has beside it.
+    fn with_neighbors(&self, story: &Story, bar: &Bar) -> Rect {
+        let own = self.bar(bar);
+        let marks = Rangef::point(self.lanes[bar.lane]).expand(MARK);
+        let of_lane = story.bars.iter().filter(|other| other.lane == bar.lane).map(|other| self.bar(other));
+        let beside = of_lane.filter(|other| other.y_range().intersects(own.y_range()));
+        let all = beside.fold(Rect::from_x_y_ranges(marks, own.y_range()), Rect::union);
+        Rect::from_x_y_ranges(all.x_range(), own.y_range())
+    }
+
+    /// Whether a label at `rect` can only be read as one of `lane`: it lies on that lane, or far from all others.
+    fn belongs_to(&self, story: &Story, lane: usize, rect: Rect) -> bool {
+        let surroundings = rect.expand2(vec2(CLEARANCE, 0.0));
+        let is_near_line = |(other, x): (usize, &f32)| other != lane && surroundings.x_range().contains(*x);
+        let is_near_bar = |bar: &Bar| bar.lane != lane && surroundings.intersects(self.bar(bar));
+        let is_near_other = self.lanes.iter().enumerate().any(is_near_line) || story.bars.iter().any(is_near_bar);
+        rect.x_range().contains(self.lanes[lane]) || !is_near_other
     }
 }
 
@@ -257,4 +297,60 @@ fn words(step: &Step, size: f32, palette: Palette) -> LayoutJob {
         job.append(&format!("  {src}"), 0.0, TextFormat::simple(FontId::proportional(SMALL_TEXT), palette.text_weak()));
     }
     job
+}
+
+#[cfg(test)]
+mod tests {
+    use egui_kittest::Harness;
+    use peerscope_detect::facts::Facts;
+    use peerscope_trace::testing::trace_from_jsonl;
+
+    use super::*;
+
+    /// Peer 1 is cut off, between two that are not.
+    const RUN: &str = r#"
+        {"ts":1,"peer":0,"term":26,"kind":"role","role":"follower"}
+        {"ts":2,"peer":1,"term":23,"kind":"role","role":"leader"}
+        {"ts":3,"peer":2,"term":26,"kind":"role","role":"leader"}
+        {"ts":4,"kind":"fault","what":"disconnect","peers":[1]}
+        {"ts":5,"peer":0,"kind":"log","msg":"one"}
+        {"ts":6,"peer":2,"kind":"log","msg":"two"}
+        {"ts":7,"peer":0,"term":27,"kind":"role","role":"candidate"}
+        {"ts":8,"peer":2,"kind":"log","msg":"three"}
+        {"ts":9,"peer":2,"kind":"log","msg":"four"}
+    "#;
+
+    /// Calls `check` with the diagram at several widths.
+    fn at_each_width(check: impl Fn(&Story, &Diagram)) {
+        let trace = trace_from_jsonl(RUN);
+        let story = Story::of_short_run(&Facts::new(&trace, &[])).unwrap();
+        Harness::new_ui(|ui| {
+            for width in (500..1300).step_by(50) {
+                let room = vec2(width as f32, 300.0);
+                check(&story, &Diagram::new(ui.painter(), &story, room, Palette::of(ui.visuals())));
+            }
+        });
+    }
+
+    #[test]
+    fn the_label_of_a_bar_is_on_its_lane_or_far_from_the_others() {
+        at_each_width(|story, diagram| {
+            let lane = story.bars.iter().find(|bar| bar.kind == BarKind::CutOff).unwrap().lane;
+            let label = diagram.labels.iter().find(|label| label.galley.text() == "disconnected").unwrap().rect;
+            let is_on_own_lane = label.x_range().contains(diagram.lanes[lane]);
+            let mut others = story.bars.iter().filter(|bar| bar.lane != lane).map(|bar| diagram.bar(bar));
+            let is_far = others.all(|bar| !bar.intersects(label.expand2(vec2(CLEARANCE, 0.0))));
+            assert!(is_on_own_lane || is_far, "{label:?} among {:?}", diagram.lanes);
+        });
+    }
+
+    #[test]
+    fn the_frame_of_a_row_crosses_no_label() {
+        at_each_width(|_, diagram| {
+            let lines = Vec::from_iter((0..diagram.rows.len()).flat_map(|row| diagram.frame(row)));
+            for label in &diagram.labels {
+                assert!(!lines.iter().any(|line| crosses(*line, label.rect)), "{}", label.galley.text());
+            }
+        });
+    }
 }

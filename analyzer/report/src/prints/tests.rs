@@ -249,3 +249,24 @@ fn only_a_test_that_has_logged_has_last_lines() {
     assert_eq!((last.shown, last.total), (2, 5));
     assert!(last_lines(&trace, tests[1], 2, Style::Plain).is_none());
 }
+
+#[test]
+fn a_killed_instance_stays_killed_beside_its_successor() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":1,"peer":0,"kind":"log","msg":"lives"}
+        {"ts":2,"peer":0,"kind":"peer.stop","how":"killed"}
+        {"ts":3,"peer":0,"term":2,"kind":"role","role":"candidate"}
+        {"ts":4,"peer":0,"inc":1,"kind":"peer.start","how":"restarted"}
+        {"ts":5,"peer":0,"inc":1,"kind":"log","msg":"lives again"}
+        {"ts":6,"peer":0,"inc":0,"kind":"log","msg":"goes on"}
+        {"ts":7,"peer":1,"kind":"peer.stop","how":"crashed"}
+        {"ts":8,"peer":1,"kind":"log","msg":"goes on"}
+        {"ts":9,"peer":1,"kind":"peer.start"}
+        {"ts":10,"peer":1,"kind":"peer.stop","how":"returned"}
+        {"ts":11,"peer":1,"kind":"log","msg":"cleans up"}
+        "#,
+    );
+    let killed = Killed::new(&trace);
+    assert_eq!(Vec::from_iter(trace.events().filter(|event| killed.has(*event)).map(Event::ts)), [3, 6, 8]);
+}

@@ -11,6 +11,7 @@ mod entry;
 mod gap;
 mod hold;
 mod network;
+mod operation;
 mod tester;
 #[cfg(test)]
 mod tests;
@@ -97,6 +98,7 @@ impl<'a, 't> Answers<'a, 't> {
     pub fn about(&self, event: EventId) -> Vec<Answer> {
         let mut answers = self.about_protocol(event);
         answers.extend(self.about_test(self.facts.trace().event(event)));
+        answers.extend(self.about_operation(self.facts.trace().event(event)));
         answers.extend(self.about_hold(event));
         answers.extend(self.about_wait(event));
         answers

@@ -2,8 +2,8 @@
 //! get x".
 
 use peerscope_format::value::ValueRef;
-use peerscope_format::vocabulary::{Body, OpCall};
-use peerscope_trace::model::Event;
+use peerscope_format::vocabulary::{Body, Kind, OpCall};
+use peerscope_trace::model::{Event, EventId};
 
 use super::names::{self, client_of, name};
 
@@ -22,6 +22,32 @@ pub fn asked(call: &OpCall<'_>) -> String {
     }
 }
 
+/// The result of an operation. An empty one is `""`.
+pub fn result_text(result: ValueRef<'_>) -> String {
+    let text = result.to_string();
+    if text.is_empty() { "\"\"".into() } else { name(&text) }
+}
+
+/// The return of a client's call, or the call of a return, within `most` events. Operations that are nested in it are
+/// skipped.
+pub(super) fn other_end(event: Event<'_>, most: usize) -> Option<EventId> {
+    let trace = event.trace();
+    let client = client_of(event);
+    let mut depth = 1;
+    let closes = |id: &u32| {
+        let other = trace.event(EventId(*id));
+        if client_of(other) == client {
+            depth += if other.kind() == event.kind() { 1 } else { -1 };
+        }
+        depth == 0
+    };
+    let found = match event.kind()? {
+        Kind::OpCall => (event.id().0 + 1..trace.len() as u32).take(most).find(closes),
+        _ => (0..event.id().0).rev().take(most).find(closes),
+    };
+    found.map(EventId)
+}
+
 /// The name of the client whose operation `event` begins or ends.
 pub fn client(event: Event<'_>) -> String {
     let clients = &event.trace().tables().clients;
@@ -33,13 +59,13 @@ pub(super) fn operation_text(event: Event<'_>) -> Option<String> {
     Some(match event.body() {
         Body::OpCall(call) => format!("{} invokes {}", client(event), asked(&call)),
         Body::OpReturn(answer) => {
-            let result_text = match (answer.outcome, answer.result) {
+            let response = match (answer.outcome, answer.result) {
                 (None | Some("ok"), None | Some(ValueRef::Null)) => "gets a successful response".into(),
-                (None | Some("ok"), Some(result)) => format!("gets the result {}", name(&result.to_string())),
+                (None | Some("ok"), Some(result)) => format!("gets the result {}", result_text(result)),
                 (Some("unknown"), _) => "gets no response".into(),
                 (Some(other), _) => format!("gets the outcome: {}", name(other)),
             };
-            format!("{} {result_text}", client(event))
+            format!("{} {response}", client(event))
         }
         _ => return None,
     })

@@ -68,7 +68,7 @@ fn shown_value(facts: &Facts<'_>, event: Event<'_>, field: &str, ty: Option<Fiel
     let text = without_colors(value.to_string());
     let trace = facts.trace();
     let named = match field {
-        "lock" => lock_of(event).map(|lock| names::full_lock(trace, lock)),
+        "lock" => lock_of(event).map(|lock| names::lock(facts, lock)),
         "child" => trace.task_of(event, Id::parse(&text)).map(|child| names::task(trace, child)),
         _ => None,
     };

@@ -355,7 +355,7 @@ fn fields_are_named_typed_and_explained() {
         "peer=0 | incarnation=1 | task=task 1 | term=3 | msg=got {n} | args.n=5 | args.who=a b | src=a.rs:1"
     );
     assert_eq!(event_text(&facts, EventId(1)), "got 5");
-    assert_eq!(fields(2), "peer=0 | task=task 1 | term=3 | lock=raft (1) | seq=4");
+    assert_eq!(fields(2), "peer=0 | task=task 1 | term=3 | lock=raft | seq=4");
     assert_eq!(fields(3), "peer=0 | task=task 1 | anything=null");
     assert_eq!(fields(4), "peer=0 | task=task 1 | for=1500000  (1.5 ms)");
 }

@@ -1,7 +1,7 @@
 //! Generates the labels and tooltips for the timeline lanes of channels, shared variables and client operations.
 
 use peerscope_detect::facts::{Facts, WaitOn};
-use peerscope_report::words::operations::{asked, client};
+use peerscope_report::words::operations::{self, asked, client};
 use peerscope_trace::model::{ChannelId, Event, EventId};
 use peerscope_trace::value::ValueRef;
 use peerscope_trace::vocabulary::{Body, OpCall, OpReturn};
@@ -99,7 +99,7 @@ pub(super) fn operation(facts: &Facts<'_>, block: Block) -> Vec<String> {
 fn result_text(response: &OpReturn<'_>, is_read: bool) -> String {
     match (response.outcome, response.result) {
         (None | Some("ok"), None | Some(ValueRef::Null)) => if is_read { " → nothing" } else { "" }.into(),
-        (None | Some("ok"), Some(result)) => format!(" → {}", name(&result.to_string())),
+        (None | Some("ok"), Some(result)) => format!(" → {}", operations::result_text(result)),
         (Some("unknown"), _) => " · outcome unknown".into(),
         (Some(other), _) => format!(" · {}", name(other)),
     }

@@ -13,7 +13,7 @@ use eframe::egui::text::{LayoutJob, TextWrapping};
 use eframe::egui::{Align2, Color32, FontId, Galley, Id, Painter, Pos2, Rect, Ui, pos2, vec2};
 use peerscope_detect::facts::Facts;
 use peerscope_detect::finding::Severity;
-use peerscope_report::prints::Words;
+use peerscope_report::prints::{Killed, Words};
 use peerscope_trace::model::{Event, PeerId};
 use peerscope_trace::text::time_of_day;
 use peerscope_trace::vocabulary::Kind;
@@ -25,6 +25,7 @@ use crate::control::command::Command;
 use crate::control::state::{Loaded, State};
 use crate::data::words::names;
 use crate::render::colors::Palette;
+use crate::ui::latest::Latest;
 
 /// The gap between columns, in points.
 const GAP: f32 = 8.0;
@@ -68,9 +69,11 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
     let wraps = visible.len() <= 1 || state.is_enlarged;
     let list = List(Some(events));
     let painter = ui.painter().clone();
+    let killed = killed(ui, loaded);
     loaded.run.facts(|facts| {
+        let columns = &*columns;
         let page =
-            Page { facts, loaded, palette, columns: &columns, visible, is_merged, wraps, names, left, width, wide };
+            Page { facts, loaded, killed, palette, columns, visible, is_merged, wraps, names, left, width, wide };
         let height = |event| (page.text(&painter, trace.event(event)).1.size().y + 4.0).round().max(ROW);
         let Some(rows) = Rows::new(ui, id, state, loaded, list, &height) else { return };
         page.heading(ui, area);
@@ -81,6 +84,15 @@ pub fn show(ui: &mut Ui, state: &State, loaded: &Loaded, commands: &mut Vec<Comm
             ui.painter().hline(area.x_range(), y, (1.0, palette.text_strong()));
         }
     });
+}
+
+/// Returns the killed instances of peers, or none until they are found.
+fn killed(ui: &Ui, loaded: &Loaded) -> Arc<Killed> {
+    type Kept = Arc<Mutex<Latest<(), Killed>>>;
+    let kept = ui.data_mut(|data| Arc::clone(data.get_temp_mut_or_default::<Kept>(Id::unique("killed"))));
+    let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+    let found = kept.of(ui.ctx(), &loaded.run, (), |facts| Killed::new(facts.trace()));
+    found.map(|((), killed)| killed).unwrap_or_default()
 }
 
 /// Times are in seconds, as in the terminal. A run of less than a second needs their microseconds.
@@ -110,6 +122,7 @@ fn time(loaded: &Loaded, event: Event<'_>) -> String {
 struct Page<'c, 't> {
     facts: &'c Facts<'t>,
     loaded: &'c Loaded,
+    killed: Arc<Killed>,
     palette: Palette,
     columns: &'c Columns,
     visible: Range<usize>,
@@ -169,13 +182,15 @@ impl Page<'_, '_> {
             Some("error") => "ERROR",
             _ => "",
         };
-        let parts = Vec::from_iter([&term, level, &text].into_iter().filter(|part| !part.is_empty()));
+        let mark = if self.killed.has(event) { "(killed)" } else { "" };
+        let parts = Vec::from_iter([mark, &term, level, &text].into_iter().filter(|part| !part.is_empty()));
         names::safe(&parts.join(" "), names::MAX_TEXT)
     }
 
     fn color(&self, event: Event<'_>) -> Color32 {
         match (event.kind(), event.level()) {
             (_, Some("error")) => self.palette.severity(Severity::Error),
+            _ if self.killed.has(event) => self.palette.text_weak(),
             (Some(Kind::Role), _) => self.palette.text_strong(),
             (Some(Kind::Fault), _) => self.palette.text_weak(),
             _ => self.palette.text(),
@@ -247,6 +262,8 @@ mod tests {
             {"ts":1000,"peer":0,"task":1,"kind":"log","msg":"asks {n} peers","args":{"n":2}}
             {"ts":2000,"peer":1,"task":2,"kind":"vote","for":0}
             {"ts":3000,"kind":"fault","what":"partition"}
+            {"ts":4000,"peer":0,"kind":"peer.stop","how":"killed"}
+            {"ts":5000,"peer":0,"task":1,"term":2,"kind":"role","role":"candidate"}
         "#;
         let mut bench = Bench::new(loaded(TALK, false));
         let (_search, result) = bench.state.filter.start(Arc::clone(&bench.loaded.run), None, || ());
@@ -256,6 +273,7 @@ mod tests {
         let mut harness = Harness::builder().with_size(vec2(800.0, 200.0)).build_ui_state(show, bench);
         harness.get_by_label("peer 0: asks 2 peers");
         harness.get_by_label("no peer: partition");
+        harness.get_by_label("peer 0: (killed) t2 candidate");
         harness.get_by_label("peer 1: votes for peer 0").click();
         harness.run();
         assert_eq!(harness.state().commands, [Command::Select(EventId(1))]);

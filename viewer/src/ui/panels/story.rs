@@ -2,8 +2,8 @@
 
 use eframe::egui::accesskit::Role;
 use eframe::egui::{
-    Align, Align2, Button, FontId, Id, Label, Layout, Panel, Rect, RichText, ScrollArea, Sense, StrokeKind, Ui, Vec2,
-    WidgetInfo, pos2, vec2,
+    Align, Align2, Button, FontId, Id, Label, Layout, Panel, Rect, RichText, ScrollArea, Sense, Ui, Vec2, WidgetInfo,
+    pos2, vec2,
 };
 use peerscope_detect::finding::Severity;
 use peerscope_report::words::story::{BarKind, StepKind, Story, Subject};
@@ -95,7 +95,9 @@ pub(crate) fn show(
                 continue;
             }
             if is_selected {
-                ui.painter().rect_stroke(area, 2.0, (1.0, palette.selection()), StrokeKind::Inside);
+                for line in diagram.frame(index) {
+                    ui.painter().line_segment(line.map(|end| end + offset), (1.0, palette.selection()));
+                }
                 if is_newly_selected {
                     ui.scroll_to_rect(
                         Rect::from_x_y_ranges(ui.clip_rect().x_range(), area.top() - HEADING..=area.bottom()),

@@ -31,6 +31,9 @@ impl Answers<'_, '_> {
         answer.add("ended", [end.map_or_else(|| Part::faint("not before the trace ends"), words)]);
         for row in cluster.rows.iter().take(MAX_LINES) {
             let mut parts = self.outages_in(row.peer, &period);
+            if row.role.as_deref() == Some("candidate") {
+                parts.push(Part::new("was a candidate when it began", None));
+            }
             parts.extend(self.candidacies_in(row.peer, &period));
             if parts.is_empty() {
                 parts.push(Part::faint("no outage or candidacy recorded"));

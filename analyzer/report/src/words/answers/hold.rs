@@ -29,15 +29,20 @@ impl Answers<'_, '_> {
         let end = hold.lost.or(hold.release).unwrap_or(EventId::from_index(trace.len() - 1));
 
         let holder = names::author(trace, hold.acquire);
-        let name = names::lock(facts, lock);
+        // A handler may not record its peer, so the lock has to say where this is.
+        let needs_owner = trace.event(hold.acquire).peer().is_none() && facts.holds().owner(lock).is_some();
+        let name = match needs_owner {
+            true => safe(&Words(trace).lock(facts, lock, None), MAX_TEXT),
+            false => format!("`{}`", names::lock(facts, lock)),
+        };
         let shared = if hold.mode == Mode::Shared { " for reading" } else { "" };
         let length = self.elapsed(hold.acquire, end);
         let mut answer = Answer::new(match release {
-            Some(_) => format!("{holder} held `{name}`{shared} for {length}"),
+            Some(_) => format!("{holder} held {name}{shared} for {length}"),
             None if hold.is_open() => {
-                format!("{holder} still holds `{name}`{shared} when the trace ends, after {length}")
+                format!("{holder} still holds {name}{shared} when the trace ends, after {length}")
             }
-            None => format!("{holder} acquired `{name}`{shared}; its release is not recorded"),
+            None => format!("{holder} acquired {name}{shared}; its release is not recorded"),
         });
         let mut steps =
             Vec::from_iter(hold.wait.map(|it| Part::new(format!("waited {}", self.elapsed(it, hold.acquire)), it)));

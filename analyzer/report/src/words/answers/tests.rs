@@ -456,6 +456,16 @@ fn a_gap_has_the_outages_and_the_elections_of_its_whole_period() {
 }
 
 #[test]
+fn a_gap_has_a_candidacy_that_began_before_it() {
+    let events = r#"
+        {"ts":1,"peer":1,"term":3,"kind":"role","role":"candidate"}
+        {"ts":5,"kind":"fault","what":"disconnect","peers":[0]}
+    "#;
+    let lines = asked(&cluster(2, events), |answers| Vec::from_iter(answers.about_gap(EventId(3), None)));
+    assert_eq!(lines[4], "peer 1: was a candidate when it began");
+}
+
+#[test]
 fn a_new_partition_is_one_fault() {
     let events = r#"
         {"ts":1,"task":1,"kind":"fault","what":"partition","peers":[0],"detail":[[1,2],[0]]}
@@ -487,4 +497,37 @@ fn a_cycle_that_proves_to_be_a_deadlock_is_one_from_its_start() {
     assert!(title(11).starts_with("deadlock cycle"), "{}", title(11));
     // A task that has just been woken may still continue.
     assert_eq!(title(8), "deadlock cycle: these waits never end");
+}
+
+#[test]
+fn an_operation_has_its_result_and_its_length_at_both_ends() {
+    let events = r#"
+        {"ts":1000000,"task":1,"kind":"op.call","client":1,"op":"get","key":"x"}
+        {"ts":2000000,"task":2,"kind":"op.call","client":2,"op":"put","key":"x","args":"a"}
+        {"ts":4000000,"task":1,"kind":"op.return","client":1,"outcome":"ok","result":"","server":2}
+        {"ts":7000000,"task":2,"kind":"op.return","client":2,"outcome":"unknown"}
+        {"ts":8000000,"task":1,"kind":"op.call","client":1,"op":"get","key":"y"}
+    "#;
+    let read = [
+        "`get x` of client 1 returned `\"\"` after 3 ms",
+        "steps: invoked at 1000000 | ended at 4000000",
+        "server: peer 2",
+    ];
+    assert_eq!(about(events, 1_000_000), read);
+    assert_eq!(about(events, 4_000_000), read);
+    assert_eq!(about(events, 2_000_000)[0], "`put x=a` of client 2 was given up without a response after 5 ms");
+    assert_eq!(about(events, 8_000_000)[0], "`get y` of client 1 has no recorded response");
+}
+
+#[test]
+fn a_hold_without_a_peer_names_the_peer_of_its_lock() {
+    let events = r#"
+        {"ts":1000000,"peer":1,"task":1,"kind":"lock.acquire","lock":"gate"}
+        {"ts":2000000,"peer":1,"task":1,"kind":"lock.release","lock":"gate"}
+        {"ts":3000000,"task":2,"kind":"lock.acquire","lock":"gate"}
+        {"ts":5000000,"task":2,"kind":"lock.release","lock":"gate"}
+        {"ts":6000000,"peer":1,"task":1,"kind":"lock.acquire","lock":"gate"}
+    "#;
+    assert_eq!(about(events, 1_000_000)[0], "task 1 of peer 1 held `gate` for 1 ms");
+    assert_eq!(about(events, 3_000_000)[0], "task 2 held lock `gate` of peer 1 for 2 ms");
 }

@@ -68,7 +68,7 @@ fn span(event: Event<'_>) -> Option<(Range<EventId>, State)> {
         ));
     }
     names::client_of(event)?;
-    let other = links::other_end(event.trace(), event).map(|id| event.trace().event(id));
+    let other = links::other_end(event).map(|id| event.trace().event(id));
     let (call, end) = if event.kind() == Some(Kind::OpCall) { (event, other) } else { (other?, Some(event)) };
     let mut label = names::safe(&operations::asked(&call.typed::<OpCall<'_>>()?), 28);
     let result = end.and_then(|end| match end.field("outcome") {

@@ -2,9 +2,9 @@
 
 use peerscope_detect::facts::{Facts, Mode, WaitOn};
 use peerscope_format::vocabulary::{Kind, MsgRecv, MsgSend};
-use peerscope_trace::model::{Event, EventId, TaskId, Trace};
+use peerscope_trace::model::{Event, EventId, TaskId};
 
-use crate::words::names;
+use crate::words::{names, operations};
 
 /// How many events of a task are searched for the message that it is handling.
 const MAX_HANDLER: usize = 60;
@@ -111,22 +111,9 @@ fn handled_message<'t>(facts: &Facts<'_>, event: Event<'t>) -> Option<Event<'t>>
         .find(|it| is_receive(facts, *it))
 }
 
-/// The return of a client's call, or the call of a return. Operations that are nested in it are skipped.
-pub(super) fn other_end(trace: &Trace, event: Event<'_>) -> Option<EventId> {
-    let client = names::client_of(event);
-    let mut depth = 1;
-    let closes = |id: &u32| {
-        let other = trace.event(EventId(*id));
-        if names::client_of(other) == client {
-            depth += if other.kind() == event.kind() { 1 } else { -1 };
-        }
-        depth == 0
-    };
-    let found = match event.kind()? {
-        Kind::OpCall => (event.id().0 + 1..trace.len() as u32).take(MAX_SEARCH).find(closes),
-        _ => (0..event.id().0).rev().take(MAX_SEARCH).find(closes),
-    };
-    found.map(EventId)
+/// As [`operations::other_end`], among the events nearby.
+pub(super) fn other_end(event: Event<'_>) -> Option<EventId> {
+    operations::other_end(event, MAX_SEARCH)
 }
 
 /// Returns the calls that explain what a client has read: the latest that writes this value, and the latest that succeeds.
@@ -135,7 +122,7 @@ pub(super) fn conflicting_writes(response: Event<'_>) -> Vec<Event<'_>> {
     let trace = response.trace();
     let value =
         |event: Event<'_>, field| event.record().field(field).map(|it| it.to_string()).filter(|it| it != "null");
-    let Some((result, read)) = value(response, "result").and_then(|it| Some((it, other_end(trace, response)?))) else {
+    let Some((result, read)) = value(response, "result").and_then(|it| Some((it, other_end(response)?))) else {
         return Vec::new();
     };
     let key = value(trace.event(read), "key");
@@ -144,7 +131,7 @@ pub(super) fn conflicting_writes(response: Event<'_>) -> Vec<Event<'_>> {
     let writes = Vec::from_iter(own.filter(|call| value(*call, "args").is_some()));
     let latest = || writes.iter().copied().rev().take(MAX_WRITES);
     let has_succeeded = |call: &Event<'_>| {
-        other_end(trace, *call).is_some_and(|end| matches!(trace.event(end).field("outcome"), None | Some("ok")))
+        other_end(*call).is_some_and(|end| matches!(trace.event(end).field("outcome"), None | Some("ok")))
     };
     let source = latest().find(|call| value(*call, "args").is_some_and(|written| written == result));
     source.into_iter().chain(latest().find(has_succeeded)).collect()

@@ -40,6 +40,7 @@ fn lists_fields(facts: &Facts<'_>, finding: &FindingNote, event: Event<'_>) -> b
     let is_request = matches!(event.kind(), Some(Kind::RpcSend | Kind::RpcRecv | Kind::MsgSend | Kind::MsgRecv));
     match finding.detector {
         registry::INVALID_STEP => is_request,
+        registry::TASK_PANICKED => is_request || event.kind() == Some(Kind::RpcReturn),
         TEST_FAILED => is_request || facts.waits().began_at(event.id()).is_none(),
         _ => false,
     }
@@ -353,10 +354,10 @@ impl<'s, 'a, 't> Selection<'s, 'a, 't> {
     fn add_context(&mut self, witnesses: &[Event<'t>]) {
         let facts = self.stories.facts;
         for operation in witnesses.iter().filter(|event| names::client_of(**event).is_some()) {
-            self.offer(links::other_end(self.trace, *operation), StepKind::Context);
+            self.offer(links::other_end(*operation), StepKind::Context);
         }
         for call in witnesses.first().map(|response| links::conflicting_writes(*response)).unwrap_or_default() {
-            self.offer([call.id()].into_iter().chain(links::other_end(self.trace, call)), StepKind::Context);
+            self.offer([call.id()].into_iter().chain(links::other_end(call)), StepKind::Context);
         }
         let is_message = |event: &&Event<'_>| {
             self.lanes.by_peer || names::rpc_of(**event).is_some() || facts.transfers().at(event.id()).is_some()

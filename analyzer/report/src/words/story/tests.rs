@@ -352,3 +352,22 @@ fn a_deadlock_across_calls_is_called_one_and_its_tasks_have_their_peers() {
     assert!(text.contains("task 2 of peer 0 waits for lock") && !text.contains("task 2 waits"), "{text}");
     assert_eq!(cycle.map(|(_, tasks)| has_peers(tasks)), Some([true; 4]), "{text}");
 }
+
+#[test]
+fn the_request_before_a_panic_has_its_arguments_once() {
+    let events = r#"
+        {"ts":1,"test":"T","peer":0,"task":1,"kind":"rpc.send","rpc":1,"to":1,"method":"AppendEntries","prev_index":45}
+        {"ts":2,"test":"T","peer":1,"task":2,"kind":"rpc.recv","rpc":1,"from":0,"method":"AppendEntries","prev_index":45}
+        {"ts":3,"test":"T","peer":1,"task":2,"kind":"log","topic":"panic","msg":"index out of range","src":"a.go:5"}
+        {"ts":4,"test":"T","peer":1,"task":2,"kind":"task.end","how":"panic: index out of range"}
+        {"ts":5,"test":"T","task":3,"kind":"test.end","verdict":"fail","why":"index out of range"}
+    "#;
+    let trace = trace_from_jsonl(events);
+    let facts = Facts::new(&trace, &[]);
+    let report = report::check_facts(&facts, &Options::default());
+    let panic = report.findings.iter().position(|finding| finding.detector == "task-panicked").unwrap();
+    let story = Stories::new(&facts).of_finding(&report, panic, None).unwrap();
+    let request = story.steps.iter().find(|step| step.event == EventId(1)).unwrap();
+    assert_eq!(request.kind, StepKind::Witness(1));
+    assert_eq!(request.sentence().matches("45").count(), 1, "{}", request.sentence());
+}
