@@ -417,6 +417,11 @@ impl App {
             self.reselect = None;
             self.state.opened(&loaded);
         }
+        // The check may take long, and the trace's last event would show every peer as down until then.
+        let is_first_view = !self.attempt.again && !self.attempt.is_live && self.at.is_none();
+        if is_first_view && !self.state.touched {
+            self.state.rest_cursor(&loaded);
+        }
         self.attempt.is_open = true;
         // Its entries name events of the previous run.
         if !self.attempt.is_live {

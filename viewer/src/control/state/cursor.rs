@@ -12,7 +12,7 @@ use crate::control::command::Command;
 
 /// How many events of parallel tests are skipped to find one of the picked test.
 const LOOK_BACK: usize = 10_000;
-/// Peers that stop this shortly before a test fails were stopped by its teardown, in ns and in events.
+/// Peers that stop this shortly before a test ends were stopped by its teardown, in ns and in events.
 const TEARDOWN: u64 = 100_000_000;
 const TEARDOWN_EVENTS: usize = 300;
 
@@ -122,9 +122,14 @@ fn cursor_of(finding: &FindingNote, trace: &Trace) -> Option<EventId> {
     if finding.detector != TEST_FAILED || last.index() >= trace.len() {
         return Some(last);
     }
+    Some(before_teardown(trace, last))
+}
+
+/// The last event before the peers are stopped for `last`, the end of a test. It is `last` itself if none is.
+pub(super) fn before_teardown(trace: &Trace, last: EventId) -> EventId {
     let end = trace.event(last);
     let earlier = (0..last.0).rev().take(TEARDOWN_EVENTS).map(|event| trace.event(EventId(event)));
     let recent = earlier.take_while(|event| event.ts().saturating_add(TEARDOWN) >= end.ts());
     let stops = recent.filter(|event| event.kind() == Some(Kind::PeerStop) && event.test() == end.test());
-    Some(stops.map(|stop| EventId(stop.id().0.saturating_sub(1))).min().unwrap_or(last))
+    stops.map(|stop| EventId(stop.id().0.saturating_sub(1))).min().unwrap_or(last)
 }

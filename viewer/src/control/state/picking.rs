@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 
 use peerscope_detect::finding::Severity;
 use peerscope_report::report::verdicts::{TestResult, Verdict};
-use peerscope_trace::model::{Dense, EventId, TestId};
+use peerscope_trace::model::{Dense, EventId, TestId, Trace};
 use peerscope_trace::vocabulary::Kind;
 
+use super::cursor::before_teardown;
 use super::navigation::{Step, whole};
 use super::{Effect, Loaded, State};
 use crate::control::tab::Tab;
@@ -86,7 +87,7 @@ impl State {
     }
 
     /// Puts the cursor where the log and the state are both worth reading, unless a selection has placed it.
-    fn rest_cursor(&mut self, loaded: &Loaded) {
+    pub(crate) fn rest_cursor(&mut self, loaded: &Loaded) {
         self.moment = None;
         // The matches of a filter are read from the first.
         if self.finding.is_some() || self.event.is_some() || !self.filter.is_empty() {
@@ -100,8 +101,8 @@ impl State {
             // A plain log is read from its start.
             all.find(is_shown)
         } else {
-            // At the very end, a test has already stopped its peers.
-            last(Kind::Commit).or_else(|| last(Kind::Role)).or_else(|| all.rfind(is_shown))
+            let progress = last(Kind::Commit).or_else(|| last(Kind::Role));
+            progress.or_else(|| all.rfind(is_shown)).map(|event| while_peers_run(trace, event))
         };
         self.exact_cursor = event.map(|event| (loaded.scene.times(trace).at(event), event));
         self.moment = self.exact_cursor.map(|(place, _)| place);
@@ -128,6 +129,13 @@ impl State {
         let span = self.arranged.test.and_then(|test| span_of(loaded, test));
         self.set_view(loaded, span.map_or_else(|| whole(&loaded.scene), Span::fit));
     }
+}
+
+/// `event`, or the last one before its test's teardown if that is earlier. A stopped peer may still record events.
+fn while_peers_run(trace: &Trace, event: EventId) -> EventId {
+    let test = trace.event(event).test();
+    let end = trace.events_of(&[Kind::TestEnd]).filter(|end| end.test() == test).last();
+    end.filter(|end| end.id() >= event).map_or(event, |end| event.min(before_teardown(trace, end.id())))
 }
 
 /// The test that `finding` belongs to.

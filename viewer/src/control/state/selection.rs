@@ -19,6 +19,9 @@ use crate::time::timescale::Span;
 const MIN_FRAME: i64 = 20_000;
 /// The minimum under `--simulate`, where computing takes almost no time and a whole interleaving fits in a microsecond.
 const MIN_SIMULATED_FRAME: i64 = 200;
+/// How much of the run is shown before a finding that is one instant of one task, at most: in events, and in ns.
+const LEAD_IN_EVENTS: u32 = 200;
+const LEAD_IN: i64 = 100_000_000;
 /// The margin on each side of a marked range, as a fraction of its length.
 const RANGE_MARGIN: f64 = 0.03;
 /// The margin before the first and after the last witness, as a fraction of their time range.
@@ -135,7 +138,8 @@ impl State {
         let times = loaded.scene.times(trace);
         let witnesses = witnesses(loaded, finding);
         let Some(own) = spanned(times, &with_releases(loaded, &witnesses)) else { return };
-        let span = with_effects(loaded, finding, own);
+        let chain = with_effects(loaded, finding, own);
+        let span = if chain == own { with_lead_in(loaded, &witnesses, own) } else { chain };
         let lanes: Vec<Option<usize>> = witnesses.iter().map(|witness| loaded.scene.lane_of(trace, *witness)).collect();
         let endless = witnesses
             .iter()
@@ -202,6 +206,20 @@ fn with_releases(loaded: &Loaded, witnesses: &[EventId]) -> Vec<EventId> {
 fn spanned(times: Times<'_>, events: &[EventId]) -> Option<Span> {
     let moments = events.iter().map(|event| times.at(*event));
     Some(Span::new(moments.clone().min()?, moments.max()?))
+}
+
+/// Extends `own`, the time range of `witnesses`, to what came before, if they are one instant of one task, as a panic
+/// is. Zooming in on those would show no interleaving, and nothing of the run.
+fn with_lead_in(loaded: &Loaded, witnesses: &[EventId], own: Span) -> Span {
+    let trace = loaded.run.trace();
+    let Some(first) = witnesses.iter().min().map(|first| trace.event(*first)) else { return own };
+    let is_one_task = witnesses.iter().all(|witness| trace.event(*witness).task() == first.task());
+    if !is_one_task || first.task().is_none() || own.length() >= MIN_FRAME {
+        return own;
+    }
+    let earlier = EventId(first.id().0.saturating_sub(LEAD_IN_EVENTS));
+    let begin = loaded.scene.times(trace).at(earlier);
+    Span::new(begin.clamp(own.begin.saturating_sub(LEAD_IN), own.begin), own.end)
 }
 
 /// Extends `own`, the time range of a finding's witnesses, to cover the finding's consequences, unless that would make

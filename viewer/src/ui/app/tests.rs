@@ -375,3 +375,20 @@ fn buttons_step_through_the_differences_of_two_runs() {
     harness.run();
     assert_eq!(harness.state().state.event, Some(EventId(1)));
 }
+
+#[test]
+fn the_cursor_rests_before_the_teardown_while_the_run_is_checked() {
+    let harness = window([opened(
+        r#"
+        {"ts":1000,"test":"t","task":1,"kind":"test.begin","name":"t"}
+        {"ts":2000,"test":"t","peer":0,"task":2,"term":1,"kind":"role","role":"leader"}
+        {"ts":3000,"test":"t","peer":1,"task":3,"term":1,"kind":"role","role":"follower"}
+        {"ts":4000,"test":"t","peer":0,"task":1,"kind":"peer.stop"}
+        {"ts":4001,"test":"t","peer":1,"task":3,"term":1,"kind":"commit","index":1}
+        {"ts":4002,"test":"t","peer":1,"task":1,"kind":"peer.stop"}
+        {"ts":4003,"test":"t","task":1,"kind":"test.end","verdict":"pass"}
+        "#,
+    )]);
+    let app = harness.state();
+    assert_eq!(app.state.cursor(app.loaded.as_ref().expect("it is open")), Some(EventId(2)));
+}

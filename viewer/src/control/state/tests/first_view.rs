@@ -232,3 +232,18 @@ fn a_finding_is_framed_until_its_hold_ends() {
     let view = first_view(&loaded, 600.0).view;
     assert!(view.contains(1_000) && view.contains(120_000_000) && view.length() < 200_000_000, "{view:?}");
 }
+
+#[test]
+fn a_panic_opens_with_what_came_before_it() {
+    let trace = r#"{"peerscope":1,"unit":"ns","meta":{"simulated":true}}
+        {"ts":0,"peer":0,"task":1,"kind":"task.begin"}
+        {"ts":900000000,"peer":0,"task":1,"kind":"rpc.send","rpc":1,"to":1,"method":"Append"}
+        {"ts":904000000,"peer":1,"task":2,"kind":"rpc.recv","rpc":1}
+        {"ts":904000100,"peer":1,"task":2,"kind":"task.end","how":"panic"}
+    "#;
+    let loaded = crate::ui::panels::details::tests::loaded(trace, true);
+    let state = first_view(&loaded, 600.0);
+    let view = state.view;
+    assert!(state.finding.is_some());
+    assert!(view.contains(900_000_000) && view.contains(904_000_100) && view.length() < 200_000_000, "{view:?}");
+}
