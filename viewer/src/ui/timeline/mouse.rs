@@ -140,7 +140,9 @@ pub(super) fn pointed_block<'a>(
 }
 
 fn wheel(timeline: &Timeline<'_>, ui: &Ui, strip: &Response, commands: &mut Vec<Command>) {
-    let Some(pointer) = strip.hover_pos() else { return };
+    let is_on_names = ui.rect_contains_pointer(timeline.parts.gutter);
+    let pointer = if is_on_names { Some(timeline.parts.strip.left_center()) } else { strip.hover_pos() };
+    let Some(pointer) = pointer else { return };
     let (zoom, scroll, shift) =
         ui.input(|input| (input.zoom_delta(), input.smooth_scroll_delta(), input.modifiers.shift));
     let at = timeline.scale.at(pointer.x);

@@ -6,6 +6,7 @@ use eframe::egui::{Painter, Rect, Ui, pos2};
 use peerscope_trace::model::{Dense, EventId};
 
 use super::Timeline;
+use crate::data::lane::Subject;
 use crate::data::scene::Exchange;
 use crate::render::paint::Canvas;
 use crate::render::picture::Picture;
@@ -28,14 +29,16 @@ pub(super) fn exchange(timeline: &Timeline<'_>, ui: &Ui) -> Arc<Exchange> {
     exchange
 }
 
-/// Paints a frame around each block that the selected event began.
+/// Paints a frame around each block that the selected event began, and around all parts of its leadership.
 pub(super) fn paint(timeline: &Timeline<'_>, painter: &Painter, picture: &Picture) {
     let Some(event) = timeline.state.event else { return };
     let mut canvas = Canvas::new(painter);
     for placed in picture.blocks.iter().filter(|placed| placed.piece.count == 1) {
-        let lane = timeline.loaded.scene.lanes.get(placed.lane as usize);
-        let Some(track) = lane.and_then(|lane| lane.tracks.get(usize::from(placed.track))) else { continue };
-        if track.block(placed.piece.first as usize).begin == event {
+        let Some(lane) = timeline.loaded.scene.lanes.get(placed.lane as usize) else { continue };
+        let Some(track) = lane.tracks.get(usize::from(placed.track)) else { continue };
+        let index = placed.piece.first as usize;
+        let is_of_leadership = lane.subject == Subject::Leaders && track.term_event(index) == Some(event);
+        if track.block(index).begin == event || is_of_leadership {
             let rect = Rect::from_min_max(pos2(placed.left, placed.top), pos2(placed.right, placed.bottom));
             canvas.frame(rect.expand(1.0), 1.5, timeline.palette.selection());
         }

@@ -232,6 +232,14 @@ fn the_plain_wheel_scrolls_lanes_that_do_not_fit_and_zooms_if_they_do() {
 }
 
 #[test]
+fn the_wheel_scrolls_over_the_lane_names_too() {
+    let mut desk = Desk::new(LOW);
+    desk.state.apply(&Command::ToggleAllGroups, Some(&desk.loaded));
+    let commands = desk.wheel(desk.parts().gutter.center(), vec2(0.0, -40.0), Modifiers::NONE);
+    assert!(matches!(commands.first(), Some(Command::ScrollBy(by)) if *by > 0.0), "{commands:?}");
+}
+
+#[test]
 fn dragging_moves_time_with_the_pointer_in_both_directions() {
     let mut desk = Desk::new(LARGE);
     let at = desk.parts().strip.center();

@@ -98,3 +98,27 @@ fn zooming_to_a_short_candidacy_does_not_show_the_long_role_before_it() {
     apply(&mut desk, vec![Command::Click { event: Some(EventId(2)), lane: None }, Command::FitSelection]);
     assert!(desk.state.view.contains(9_050) && desk.state.view.length() < 200, "{:?}", desk.state.view);
 }
+
+#[test]
+fn a_click_on_a_later_part_of_a_leadership_outlines_all_its_parts() {
+    let trace = r#"
+        {"ts":0,"peer":1,"term":1,"kind":"role","role":"follower"}
+        {"ts":1000,"peer":0,"term":1,"kind":"role","role":"leader"}
+        {"ts":2000,"kind":"fault","what":"disconnect","peers":[0]}
+        {"ts":3000,"kind":"fault","what":"connect","peers":[0]}
+        {"ts":4000,"peer":0,"term":2,"kind":"role","role":"follower"}
+    "#;
+    let mut desk = Desk::of(SMALL, fixtures::loaded(trace));
+    let mut parts = desk.picture().blocks;
+    parts.retain(|block| desk.loaded.scene.lanes[block.lane as usize].subject == Subject::Leaders);
+    parts.retain(|block| block.look == Look::Leader);
+    assert_eq!(parts.len(), 2);
+    let commands = desk.click(pos2(parts[1].left + 30.0, parts[1].top + 4.0));
+    apply(&mut desk, commands);
+    let meshes = desk.shapes.iter().filter_map(|it| if let Shape::Mesh(mesh) = &it.shape { Some(mesh) } else { None });
+    let mut corners = Vec::from_iter(meshes.flat_map(|mesh| &mesh.vertices));
+    corners.retain(|corner| corner.color == desk.palette().selection());
+    for part in parts {
+        assert!(corners.iter().any(|corner| corner.pos.distance(pos2(part.right, part.top)) < 3.0), "{part:?}");
+    }
+}
