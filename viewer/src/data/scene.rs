@@ -342,7 +342,7 @@ fn ticks(routes: &[Route], peer: PeerId) -> impl Iterator<Item = Block> {
     let legs = routes[routes_from(routes, Some(peer))].iter().flat_map(|route| route.legs.iter());
     // A leg without a recorded send begins at its receipt.
     let sent = legs.filter(|leg| leg.to != Some(leg.from));
-    sent.map(|leg| Block::point(leg.from, if leg.fate == Fate::Dropped { Look::Lost } else { Look::Sent }))
+    sent.map(|leg| Block::point(leg.from, if leg.fate.is_lost() { Look::Lost } else { Look::Sent }))
 }
 
 fn new_version() -> u64 {

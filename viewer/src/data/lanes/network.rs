@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 use peerscope_trace::model::{ClusterId, Event, EventId};
 use peerscope_trace::value::Id;
-use peerscope_trace::vocabulary::{Body, Fault};
+use peerscope_trace::vocabulary::{Body, Fault, Kind};
 
 use super::material::Material;
 use super::{push_track, shown};
@@ -71,6 +71,14 @@ pub(super) fn track(material: &Material<'_, '_>, events: &[EventId], tracks: &mu
                 continue;
             }
             _ => continue,
+        }
+        // A tester changes the network in several steps, and nothing happens in the states between them.
+        let is_same_change = |last: &mut Block| {
+            let is_next = last.end.is_none() && last.begin.0 + 1 == event.id().0;
+            is_next && event.kind() == Some(Kind::Fault) && material.trace.event(last.begin).ts() == event.ts()
+        };
+        if blocks.pop_if(is_same_change).is_some() {
+            labels.pop();
         }
         if let Some(last) = blocks.last_mut() {
             last.end.get_or_insert(event.id());

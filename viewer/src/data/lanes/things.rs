@@ -150,7 +150,7 @@ pub(super) fn labels_by<I: Dense, S: Copy + Eq + Hash>(
         let own = name(lane[0]);
         match (lane.len(), common_name(lane, &name)) {
             (1, _) => format!("{sort} {own}"),
-            (count, stem) if stem == "…" => format!("{sort}s ×{count}"),
+            (count, stem) if stem == "…" => format!("{sort} {own} and {} more", count - 1),
             (count, stem) => format!("{sort} {stem} ×{count}"),
         }
     };

@@ -24,18 +24,33 @@ pub enum Fate {
     Late,
     /// It is known to have been lost on the way.
     Dropped,
+    /// A request whose call was lost, where the trace does not show whether the request or the reply was.
+    DroppedEitherWay,
     /// A request that was not received or not answered, or a reply that was not received, by the end of the trace.
     Unanswered,
 }
 
 impl Fate {
     /// All outcomes, from best to worst.
-    pub const ALL: [Fate; 7] =
-        [Fate::Arrived, Fate::Unknown, Fate::NotTaken, Fate::StaleTerm, Fate::Late, Fate::Dropped, Fate::Unanswered];
+    pub const ALL: [Fate; 8] = [
+        Fate::Arrived,
+        Fate::Unknown,
+        Fate::NotTaken,
+        Fate::StaleTerm,
+        Fate::Late,
+        Fate::Dropped,
+        Fate::DroppedEitherWay,
+        Fate::Unanswered,
+    ];
 
     /// Whether the delivery went wrong.
     pub fn is_wrong(self) -> bool {
         !matches!(self, Fate::Arrived | Fate::Unknown)
+    }
+
+    /// Whether the network is known to have lost something.
+    pub fn is_lost(self) -> bool {
+        matches!(self, Fate::Dropped | Fate::DroppedEitherWay)
     }
 
     /// The fate whose discriminant is `grade`.
@@ -50,7 +65,8 @@ pub fn of_request(rpc: &Rpc<'_>, call: Call) -> Fate {
         _ if rpc.ambiguous => Fate::Unknown,
         _ if !rpc.replies.is_empty() => Fate::Arrived,
         Call::Answered => Fate::Arrived,
-        Call::RequestLost | Call::Dropped if rpc.recvs.is_empty() => Fate::Dropped,
+        Call::RequestLost if rpc.recvs.is_empty() => Fate::Dropped,
+        Call::Dropped if rpc.recvs.is_empty() => Fate::DroppedEitherWay,
         _ => Fate::Unanswered,
     }
 }

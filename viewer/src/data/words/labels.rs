@@ -42,7 +42,7 @@ pub fn block_labels(facts: &Facts<'_>, lane: &Lane, block: Block) -> Vec<String>
             }
         }
         Look::Held | Look::HeldContended | Look::HeldShared | Look::HeldByTwo => hold(facts, lane, block),
-        Look::Queue => vec![format!("{}{} wait", block.depth, over(block.depth)), block.depth.to_string()],
+        Look::Queue => vec![tasks_wait(block.depth), block.depth.to_string()],
         Look::Stored => vec![things::values(block.depth), format!("{}{}", block.depth, over(block.depth))],
         Look::WaitToSend | Look::WaitToReceive => vec![things::waits(block), block.depth.to_string()],
         Look::Value => vec![things::value(event)],
@@ -106,6 +106,11 @@ fn failed(facts: &Facts<'_>, event: Event<'_>, block: Block) -> Vec<String> {
     }
     let phase = phase(facts, event);
     vec![format!("{phase} · {failed}"), failed, format!("{phase} · failed"), "failed".into()]
+}
+
+/// "2 tasks wait". Without the noun, the number would read as that of a task.
+pub(super) fn tasks_wait(depth: u8) -> String {
+    if depth == 1 { "1 task waits".into() } else { format!("{depth}{} tasks wait", over(depth)) }
 }
 
 /// Returns "+" for a depth that has saturated at 255.
@@ -280,8 +285,8 @@ fn with_waiters(facts: &Facts<'_>, hold: &Hold, long: &str, short: &str) -> Vec<
     let Some(first) = waiting.first().map(|task| names::task(facts.trace(), *task)) else { return Vec::new() };
     let (named, counted) = match waiting.len() {
         _ if !is_complete => (format!("{first} and others wait"), "others wait".to_owned()),
-        1 => (format!("{first} waits"), "1 waits".to_owned()),
-        count => (format!("{first} and {} more wait", count - 1), format!("{count} wait")),
+        1 => (format!("{first} waits"), "1 task waits".to_owned()),
+        count => (format!("{first} and {} more wait", count - 1), format!("{count} tasks wait")),
     };
     vec![format!("{long} · {named}"), format!("{short} · {named}"), format!("{short} · {counted}")]
 }

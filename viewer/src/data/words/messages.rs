@@ -50,6 +50,7 @@ pub(crate) fn leg_caption(facts: &Facts<'_>, leg: Leg) -> Option<String> {
     let fate = match leg.fate {
         Fate::Arrived | Fate::Unknown => None,
         Fate::Dropped => Some(format!("{what} lost")),
+        Fate::DroppedEitherWay => Some("request or reply lost".to_owned()),
         Fate::Unanswered if leg.to.is_some() => Some("no reply".to_owned()),
         Fate::Unanswered | Fate::NotTaken => Some(format!("{what} not received")),
         Fate::StaleTerm => Some("stale reply".to_owned()),
@@ -139,7 +140,7 @@ fn one_way_tooltip(trace: &Trace, times: Times<'_>, leg: Leg, id: MessageId) -> 
     let method =
         sender.record().fields().find(|(name, ..)| *name == "method").map(|(.., value)| name(&value.to_string()));
     let fate = match leg.fate {
-        Fate::Dropped => "lost in transit",
+        Fate::Dropped | Fate::DroppedEitherWay => "lost in transit",
         Fate::Unanswered => "never received in the trace",
         Fate::Arrived | Fate::Unknown | Fate::NotTaken | Fate::StaleTerm | Fate::Late => "arrived",
     };
@@ -180,6 +181,7 @@ fn leg_fate(trace: &Trace, rpc: &Rpc<'_>, leg: Leg) -> String {
         }
         Fate::Late => "not received: the caller had given up".into(),
         Fate::Dropped => "lost in transit".into(),
+        Fate::DroppedEitherWay => "the request or its reply was lost in transit".into(),
         Fate::Unanswered if leg.to.is_none() && !leg.is_reply => "never received in the trace".into(),
         Fate::Unanswered if leg.is_reply => "never received in the trace".into(),
         Fate::Unanswered if rpc.recvs.is_empty() => "no reply".into(),

@@ -106,7 +106,7 @@ fn wait_names_its_target_holder_and_chain() {
 fn hold_is_labeled_by_holder_on_lock_lanes_and_by_lock_on_task_lanes() {
     let trace = trace_from_jsonl(STUCK);
     let held = block(4, Some(6), Look::HeldContended);
-    let holder = "ticker (1) · task 3 waits\nticker (1) · 1 waits\nticker (1)\nticker";
+    let holder = "ticker (1) · task 3 waits\nticker (1) · 1 task waits\nticker (1)\nticker";
     assert_eq!(labels(&trace, Subject::Lock(LockId(1)), held), holder);
     assert_eq!(labels(&trace, Subject::Tasks(TaskId(0)), held), "log");
     // The part of a hold after another task began to wait has the same description.
@@ -117,7 +117,7 @@ fn hold_is_labeled_by_holder_on_lock_lanes_and_by_lock_on_task_lanes() {
     assert_eq!(tooltip(&trace, Subject::Lock(LockId(1)), held), whole);
     assert_eq!(tooltip(&trace, Subject::Lock(LockId(1)), part), whole);
     let queue = Block { depth: 2, ..block(9, None, Look::Queue) };
-    assert_eq!(labels(&trace, Subject::Lock(LockId(0)), queue), "2 wait\n2");
+    assert_eq!(labels(&trace, Subject::Lock(LockId(0)), queue), "2 tasks wait\n2");
     assert!(tooltip(&trace, Subject::Lock(LockId(0)), queue).contains("until the trace ends: task 2"));
     let open = tooltip(&trace, Subject::Lock(LockId(0)), block(3, None, Look::HeldContended));
     assert!(open.contains("never ended") && open.contains("its holder waits for the reply of peer 1"), "{open}");
@@ -488,4 +488,19 @@ fn a_release_that_repeats_the_line_of_its_acquisition_has_no_line() {
     let of = |acquire| tooltip(&trace, Subject::Lock(LockId(0)), block(acquire, Some(acquire + 1), Look::Held));
     assert_eq!(of(0), "mu held by task 1\nlasted 10 µs\nacquired at a.rs:7");
     assert_eq!(of(2), "mu held by task 1\nlasted 10 µs\nacquired at a.rs:7\nreleased by task 2");
+}
+
+#[test]
+fn a_call_that_was_lost_in_an_unknown_direction_blames_neither_message() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":1000,"peer":0,"task":1,"kind":"rpc.send","rpc":"7","method":"Ping","to":1}
+        {"ts":2000,"peer":0,"task":1,"kind":"rpc.return","rpc":"7","outcome":"dropped"}
+        "#,
+    );
+    let facts = Facts::new(&trace, &[]);
+    let rpc = facts.rpcs().get(RpcId(0));
+    let fate = fate::of_request(&rpc, Answers::new(&facts, false).fate(&rpc));
+    let request = Leg { from: EventId(0), to: None, message: Message::Rpc(rpc.id), is_reply: false, fate };
+    assert_eq!(leg_caption(&facts, request).as_deref(), Some("request or reply lost"));
 }

@@ -7,7 +7,7 @@ use peerscope_trace::value::ValueRef;
 use peerscope_trace::vocabulary::{Body, OpCall, OpReturn};
 
 use super::event_text;
-use super::labels::over;
+use super::labels::{over, tasks_wait};
 use super::names::{self, author, channel_of, count, enumerate, name, named_peer, variable_of};
 use super::tooltips::{MAX_NAMED, lasted};
 use crate::data::lane::{Block, Look};
@@ -23,8 +23,7 @@ pub(super) fn values(depth: u8) -> String {
 
 /// Formats a count of waiters: "1 task waits to send", "3 tasks wait to receive".
 pub(super) fn waits(block: Block) -> String {
-    let who =
-        if block.depth == 1 { "1 task waits" } else { &format!("{}{} tasks wait", block.depth, over(block.depth)) };
+    let who = tasks_wait(block.depth);
     format!("{who} to {}", if block.look == Look::WaitToSend { "send" } else { "receive" })
 }
 

@@ -5,7 +5,6 @@ use eframe::egui::{Color32, Painter, Pos2, Rangef, Rect, Shape, Stroke, Vec2, po
 
 use super::blocks::rect_of;
 use super::focus::glow;
-use crate::data::scene::Fate;
 use crate::render::colors::Palette;
 use crate::render::picture::{Arrow, Picture, Reason};
 
@@ -42,7 +41,7 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
         line(painter, arrow, Stroke::new(if is_selected { SELECTED_WIDTH } else { WIDTH }, color), &roles);
     }
     // The requests of a broadcast lie on one line, which must not cover their crosses.
-    for (place, arrow) in seen().filter(|(_, arrow)| arrow.leg.fate == Fate::Dropped && is_in_rows(painter, arrow.to)) {
+    for (place, arrow) in seen().filter(|(_, arrow)| arrow.leg.fate.is_lost() && is_in_rows(painter, arrow.to)) {
         cross(painter, ends(arrow)[1], palette.loss().gamma_multiply(opacity(place)), palette.background());
     }
 }

@@ -1,12 +1,11 @@
 //! Writes the outcome or the name of each message beside its arrow, where that covers nothing.
 
-use eframe::egui::{Align2, FontId, Pos2, Rect, Vec2, pos2, vec2};
+use eframe::egui::{Align2, Color32, FontId, Painter, Pos2, Rect, Stroke, Vec2, pos2, vec2};
 
 use super::arrows::{CROSS, ends, is_in_rows};
 use super::blocks::rect_of;
-use super::writer::{Side, Writer};
+use super::writer::{Side, Writer, extent};
 use crate::data::lane::Look;
-use crate::data::scene::Fate;
 use crate::render::picture::{Arrow, DISC, Placed, Reason};
 
 /// Returns the caption of an arrow, if it has one.
@@ -24,6 +23,8 @@ const DISTANCES: [f32; 6] = [9.0, 13.0, 17.0, 22.0, 28.0, 36.0];
 
 /// The horizontal distances that are tried for a message of the selection, if other arrows are next to it.
 const ASIDE: [f32; 5] = [0.0, 24.0, 48.0, 96.0, 144.0];
+/// The opacity of the line from such a caption to its arrow.
+const JOINING: f32 = 0.5;
 
 /// The space around the point where an arrow leaves the view, in which that gets its label.
 const AROUND_EXIT: Vec2 = vec2(320.0, 56.0);
@@ -40,7 +41,7 @@ pub(super) fn paint(writer: &Writer<'_>, names: &Names<'_>) {
     if candidates.is_empty() {
         return;
     }
-    candidates.sort_by_key(|arrow| (arrow.reason, arrow.leg.fate != Fate::Dropped, !arrow.leg.is_reply));
+    candidates.sort_by_key(|arrow| (arrow.reason, !arrow.leg.fate.is_lost(), !arrow.leg.is_reply));
     let is_solid = |block: &&Placed| block.look != Look::Alive && block.bottom - block.top > GAP;
     let mut taken = Vec::from_iter(picture.blocks.iter().filter(is_solid).map(rect_of));
     taken.extend(
@@ -52,11 +53,8 @@ pub(super) fn paint(writer: &Writer<'_>, names: &Names<'_>) {
     taken.extend(picture.exits.iter().map(|exit| Rect::from_center_size(pos2(exit.at.0, exit.at.1), AROUND_EXIT)));
     for arrow in candidates.into_iter().take(MOST_CANDIDATES) {
         let Some(name) = names(arrow) else { continue };
-        let color = if arrow.leg.fate == Fate::Dropped {
-            palette.loss()
-        } else {
-            palette.message(arrow.reason != Reason::InView)
-        };
+        let color =
+            if arrow.leg.fate.is_lost() { palette.loss() } else { palette.message(arrow.reason != Reason::InView) };
         let galley = painter.layout_no_wrap(name, FontId::proportional(SIZE), color);
         let is_free = |rect: &Rect| {
             painter.clip_rect().contains_rect(*rect)
@@ -70,7 +68,20 @@ pub(super) fn paint(writer: &Writer<'_>, names: &Names<'_>) {
         if let Some(rect) = free.find(|rect| !writer.is_crossed(*rect)).or(first) {
             writer.put(rect.expand2(vec2(0.0, 1.0)), Side::Left, galley, (color, palette.background()));
             taken.push(rect.expand2(vec2(GAP, 0.0)));
+            join(painter, rect, arrow, color);
         }
+    }
+}
+
+/// Draws a line from a `caption` that was set aside to its arrow. It would otherwise seem to describe another time.
+fn join(painter: &Painter, caption: Rect, arrow: &Arrow, color: Color32) {
+    let y = caption.center().y.round();
+    let beside = extent(ends(arrow), caption.y_range());
+    let distance = (beside.min - caption.right()).max(caption.left() - beside.max);
+    if distance > ASIDE[1] {
+        let edge = caption.x_range().expand(GAP).clamp(beside.center());
+        painter
+            .line_segment([pos2(edge, y), pos2(beside.center(), y)], Stroke::new(1.0, color.gamma_multiply(JOINING)));
     }
 }
 

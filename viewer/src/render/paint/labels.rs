@@ -220,8 +220,8 @@ fn write(
     let painter = writer.painter;
     let color = colors.0;
     let font = FontId::proportional(match room.height() {
-        // A crash of a second in a test of half a minute still gets its word.
-        _ if block.look == Look::Down && room.width() < TIGHT => SMALL,
+        // A crash or a partition of a second in a test of half a minute still gets its label.
+        _ if matches!(block.look, Look::Down | Look::Fault) && room.width() < TIGHT => SMALL,
         ..13.0 => SMALL,
         ..15.0 => 11.0,
         _ => 12.0,

@@ -151,7 +151,7 @@ fn messages_pass_behind_the_roles_and_only_a_lost_one_is_red() {
         let image = paint(fate);
         assert_eq!(pixel(&image, 100, 32), dark().fill(Look::Leader).color);
         assert!([5, 100].iter().all(|y| pixel(&image, 100, *y) != dark().background()), "it is seen on both sides");
-        assert_eq!(has(&image, dark().loss()), fate == Fate::Dropped);
+        assert_eq!(has(&image, dark().loss()), fate.is_lost());
     }
 }
 
@@ -390,4 +390,30 @@ fn a_label_gets_shorter_to_stay_clear_but_not_shortest() {
     let long = "ticker holds the lock · 2 wait";
     assert!(image(&[long, "ticker · 2 wait", "t"]) == image(&["ticker · 2 wait"]));
     assert!(image(&[long, "t"]) == image(&[long]));
+}
+
+#[test]
+fn a_narrow_partition_or_crash_has_its_label() {
+    for (look, label) in [(Look::Fault, "2,3,4"), (Look::Down, "down")] {
+        let shown = of_blocks(vec![block(look, 10.0, 42.0)]);
+        assert!(painted(&shown, dark(), &|_| vec![label.into()]).1 > painted(&shown, dark(), &no_labels).1, "{label}");
+    }
+}
+
+#[test]
+fn a_line_joins_a_caption_to_its_arrow_only_if_they_are_apart() {
+    let lines = |blocks: Vec<Placed>| {
+        let call = Arrow { reason: Reason::Selected, ..arrow(Fate::Arrived, (200.0, 20.0), (200.0, 180.0)) };
+        let shown = Picture { arrows: vec![call], ..of_blocks(blocks) };
+        let rect = Rect::from_min_size(pos2(0.0, 0.0), vec2(400.0, 200.0));
+        let mut output = Context::default().run_ui(RawInput::default(), |ui| {
+            let extras = Extras { names: &|_| Some("no reply".into()), ..Extras::NONE };
+            picture(&ui.painter_at(rect), &shown, dark(), &no_labels, extras, &|| ());
+        });
+        output.textures_delta.clear();
+        let reaches_arrow = |it: &&Shape| matches!(it, Shape::LineSegment { points: [from, to], .. } if from.y == to.y && to.x == 200.0);
+        output.shapes.iter().map(|it| &it.shape).filter(reaches_arrow).count()
+    };
+    assert_eq!(lines(Vec::new()), 0);
+    assert_eq!(lines(vec![Placed { top: 0.0, bottom: 200.0, ..block(Look::Held, 170.0, 230.0) }]), 1);
 }

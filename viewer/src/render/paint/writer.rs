@@ -89,7 +89,7 @@ impl<'a> Writer<'a> {
 }
 
 /// The horizontal extent of the part of a line that lies between two `heights`.
-fn extent([from, to]: [Pos2; 2], heights: Rangef) -> Rangef {
+pub(super) fn extent([from, to]: [Pos2; 2], heights: Rangef) -> Rangef {
     let is_level = (to.y - from.y).abs() < 1.0;
     let x_at = |y: f32| from.lerp(to, ((y - from.y) / (to.y - from.y)).clamp(0.0, 1.0)).x;
     let [one, other] = if is_level { [from.x, to.x] } else { [heights.min, heights.max].map(x_at) };

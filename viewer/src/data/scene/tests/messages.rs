@@ -302,7 +302,7 @@ fn a_message_that_cannot_arrive_is_lost_as_in_its_answer() {
         {"ts":4,"peer":0,"kind":"rpc.return","rpc":1,"outcome":"timeout"}
         {"ts":5,"peer":0,"kind":"msg.send","msg":1,"to":1}
         "#,
-        "0 -> 1: 2>? Dropped | 4>? Dropped
+        "0 -> 1: 2>? DroppedEitherWay | 4>? Dropped
         2 -> 1: 0>0",
     );
 }

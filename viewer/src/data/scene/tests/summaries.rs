@@ -88,6 +88,23 @@ fn the_network_has_one_state_at_a_time() {
 }
 
 #[test]
+fn the_steps_of_one_change_of_the_network_leave_no_states_between_them() {
+    let trace = trace_from_jsonl(
+        r#"
+        {"ts":1,"test":"t","kind":"fault","what":"partition","peers":[2,3]}
+        {"ts":5,"test":"t","kind":"fault","what":"connect","peers":[2]}
+        {"ts":5,"test":"t","kind":"fault","what":"partition","peers":[3,4]}
+        {"ts":9,"test":"t","kind":"fault","what":"heal"}
+        "#,
+    );
+    let scene = Scene::new(&Facts::new(&trace, &[]));
+    let network = lane(&scene, "test t").1.tracks.iter().find(|track| track.place == Place::Strip(0));
+    let network = network.expect("there are faults");
+    let begins = Vec::from_iter((0..network.len()).map(|index| network.block(index).begin.0));
+    assert_eq!(begins, [0, 2]);
+}
+
+#[test]
 fn the_step_that_never_returns_is_the_one_that_failed() {
     let lines = [
         r#""kind":"test.begin","name":"t""#,

@@ -202,3 +202,14 @@ fn operation_labels_give_the_call_and_its_result() {
         ]
     );
 }
+
+#[test]
+fn a_lane_of_numbered_clients_is_named_after_its_first() {
+    let operation = |client: u32| {
+        let line =
+            |ts: u32, kind: &str| format!("{{\"ts\":{ts},\"task\":1,\"client\":{client},\"kind\":\"{kind}\"}}\n");
+        line(client * 2, "op.call") + &line(client * 2 + 1, "op.return")
+    };
+    let clients = String::from_iter((1..=40).map(operation));
+    assert_eq!(about(&clients, "client 1 and 39 more"), "40 successive clients: 40 operations.");
+}

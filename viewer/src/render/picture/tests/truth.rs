@@ -64,7 +64,7 @@ fn check_marks(fixture: &Fixture, visible: Span) {
     for route in &scene.routes {
         let lane = scene.lane_of_role(route.from.expect("a sender")).expect("its lane");
         for leg in route.legs.iter().filter(|leg| visible.contains(times.at(leg.from))) {
-            let place = Place::Messages { is_lost: leg.fate == Fate::Dropped };
+            let place = Place::Messages { is_lost: leg.fate.is_lost() };
             let mut ticks = picture.blocks.iter().filter(|tick| {
                 tick.lane as usize == lane && scene.lanes[lane].tracks[usize::from(tick.track)].place == place
             });
