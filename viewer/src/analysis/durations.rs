@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use peerscope_detect::facts::{Facts, WaitOn};
 use peerscope_report::words::answers::{Answers, Delivery, Ends, Fate};
-use peerscope_trace::model::{Dense, EventId, LockId, RpcId};
+use peerscope_trace::model::{Dense, Event, EventId, LockId, PeerId, RpcId};
 use peerscope_trace::value::Id;
 use peerscope_trace::vocabulary::Kind;
 
@@ -273,7 +273,7 @@ impl List<'_, '_> {
         let Wish { events, peer, term, .. } = self.wish;
         let first = self.facts.trace().event(begin);
         let is_in_range = events.as_ref().is_none_or(|events| events.contains(&begin.0));
-        let is_of_peer = peer.is_none_or(|peer| first.peer() == Some(peer));
+        let is_of_peer = peer.is_none_or(|peer| peer_of(self.facts, subject, first) == Some(peer));
         let is_in_term = term.is_none_or(|term| first.term().is_some_and(|own| own.0 == term));
         if !(is_in_range && is_of_peer && is_in_term) {
             return false;
@@ -328,6 +328,14 @@ fn sort_by_text(rows: &mut [Operation], is_descending: bool, text: impl Fn(&Oper
     }
     for (place, row) in rows.iter_mut().zip(groups.into_iter().flat_map(|(_, group)| group)) {
         *place = row;
+    }
+}
+
+/// The peer of the row that begins at `first`. A handler's hold or wait may record none, and has that of its lock.
+fn peer_of(facts: &Facts<'_>, subject: Subject, first: Event<'_>) -> Option<PeerId> {
+    match subject {
+        Subject::Hold(lock) | Subject::Wait(lock) => first.peer().or(facts.holds().owner(lock)),
+        _ => first.peer(),
     }
 }
 

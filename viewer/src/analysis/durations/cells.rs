@@ -3,7 +3,7 @@
 use peerscope_detect::facts::Facts;
 use peerscope_trace::vocabulary::Kind;
 
-use super::{End, Operation, Subject};
+use super::{End, Operation, Subject, peer_of};
 use crate::analysis::filter::peer_name;
 use crate::analysis::statistics::Clock;
 use crate::data::words::{self, names};
@@ -50,7 +50,7 @@ impl Column {
         let [from, to] = match (row.subject, rpc) {
             (Subject::LostMessage(ends), _) => ends,
             (_, Some(rpc)) => [rpc.caller, rpc.callee],
-            _ => [first.peer(), None],
+            _ => [peer_of(facts, row.subject, first), None],
         };
         let peer = |peer: Option<_>| peer.map(|peer| peer_name(trace, Some(peer)));
         let text = match self {

@@ -140,3 +140,17 @@ fn the_failed_calls_are_all_that_got_no_reply() {
     let canceled = longest_first(&CALLS.replace("timeout", "cancelled"), Listing::FailedCalls);
     assert_eq!(canceled, ["60 ns, Vote, peer 2, cancelled", OPEN]);
 }
+
+#[test]
+fn a_hold_without_a_peer_has_that_of_its_lock() {
+    let holds = r#"
+        {"ts":10,"peer":1,"task":1,"kind":"lock.acquire","lock":"a","seq":1}
+        {"ts":11,"peer":1,"task":1,"kind":"lock.release","lock":"a","seq":1}
+        {"ts":20,"task":2,"kind":"lock.acquire","lock":"a","seq":2}
+        {"ts":50,"task":2,"kind":"lock.release","lock":"a","seq":2}
+        {"ts":60,"peer":1,"task":1,"kind":"lock.acquire","lock":"a","seq":3}
+        {"ts":61,"peer":1,"task":1,"kind":"lock.release","lock":"a","seq":3}
+    "#;
+    let of_peer = Wish { peer: Some(PeerId(0)), ..Wish::default() };
+    assert_eq!(table(holds, Listing::Holds, &of_peer, Order::default())[0], "30 ns, a, peer 1, released");
+}
