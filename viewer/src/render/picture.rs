@@ -384,6 +384,13 @@ impl View<'_> {
     fn visible(&self) -> Span {
         self.viewport.scale.visible
     }
+
+    /// The visible time without the margins around the trace. Moving within those needs no new blocks.
+    fn visible_of_trace(&self) -> Span {
+        let visible = self.visible();
+        let whole = self.scene.span;
+        Span::new(visible.begin.max(whole.begin), visible.end.min(whole.end.saturating_add(1)))
+    }
 }
 
 /// The data of the overview bar: the activity and the worst severity in each column of the whole trace.

@@ -17,6 +17,8 @@ const LEAST_LEVEL: f32 = 3.0;
 const TICK: f32 = 8.0;
 /// Blocks narrower than this have only the color of their outline, if they have one.
 const NARROW: f32 = 5.0;
+/// Only a block that has the least width is narrower than this, in points.
+const BRIEF: f32 = 1.01;
 /// The width from which a follower has room for its label, in points.
 const LABELED_FOLLOWER: f32 = 100.0;
 
@@ -26,10 +28,13 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
     canvas.reserve(2 * picture.blocks.len());
     // Roles alternate, and computing the contrasts of a fill takes longer than painting a block.
     let mut fills = BTreeMap::new();
+    let mut brief_roles = Vec::new();
     for alike in picture.blocks.chunk_by(|one, next| one.look == next.look) {
         let fill = *fills.entry(alike[0].look).or_insert_with_key(|look| palette.fill(*look));
-        for block in alike.iter().filter(|block| block.left < block.right) {
-            if block.is_point() {
+        for block in alike {
+            if is_brief_role(block) {
+                brief_roles.push((block, fill));
+            } else if block.is_point() {
                 // The fill of a lasting fault is too pale for a tick.
                 tick(&mut canvas, block, if block.look == Look::Fault { palette.fill(Look::Other) } else { fill });
             } else if matches!(block.look, Look::Stored | Look::Tasks) {
@@ -39,7 +44,13 @@ pub(super) fn paint(painter: &Painter, picture: &Picture, palette: Palette) {
             }
         }
     }
+    brief_roles.into_iter().for_each(|(block, fill)| bar(&mut canvas, block, fill));
     canvas.paint(painter);
+}
+
+/// Whether `block` is a leadership or a candidacy that is drawn wider than it was, so that the next role would cover it.
+fn is_brief_role(block: &Placed) -> bool {
+    matches!(block.look, Look::Leader | Look::Candidate) && block.right - block.left < BRIEF
 }
 
 pub(super) fn rect_of(block: &Placed) -> Rect {

@@ -30,7 +30,8 @@ mod tests {
         let mut harness = egui_kittest::Harness::builder().build_ui(|_| ());
         harness.run();
         let painter = harness.ctx.debug_painter();
-        let short = |name: &str, width| elided(&painter, name, FontId::proportional(11.0), Color32::WHITE, width);
+        let color = crate::render::colors::Palette::new(true).text();
+        let short = |name: &str, width| elided(&painter, name, FontId::proportional(11.0), color, width);
         assert_eq!(short("ticker (3)", 80.0).text(), "ticker (3)");
         let handler = short("handler 0 RequestVote (19)", 80.0);
         assert!(handler.text().starts_with("hand") && handler.text().ends_with("(19)"), "{}", handler.text());

@@ -417,3 +417,10 @@ fn a_line_joins_a_caption_to_its_arrow_only_if_they_are_apart() {
     assert_eq!(lines(Vec::new()), 0);
     assert_eq!(lines(vec![Placed { top: 0.0, bottom: 200.0, ..block(Look::Held, 170.0, 230.0) }]), 1);
 }
+
+#[test]
+fn a_leadership_of_less_than_a_pixel_is_not_covered_by_the_next_role() {
+    let roles = vec![block(Look::Leader, 100.0, 101.0), block(Look::Follower, 100.1, 300.0)];
+    let (image, _) = painted(&of_blocks(roles), dark(), &no_labels);
+    assert_eq!(pixel(&image, 100, 30), dark().fill(Look::Leader).color);
+}

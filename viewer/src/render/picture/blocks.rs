@@ -80,25 +80,11 @@ fn add<'a>(
         let Shown { lane, track, .. } = shown[index];
         view.scene.keeps_piece(lane, track, piece).then(|| resolved(track, piece))
     };
-    for (shown, pieces) in shown.iter().zip(kept.of(&sources, (view.visible(), grain, most), resolve)) {
+    for (shown, pieces) in shown.iter().zip(kept.of(&sources, (view.visible_of_trace(), grain, most), resolve)) {
         let seen = pieces.iter().filter(|resolved| resolved.piece.touches(view.visible()));
         let counts = seen.clone().take(FEW_HOLDS + 1).map(|resolved| resolved.piece.count as usize);
         let is_dense = shown.track.place == Place::Locks && counts.sum::<usize>() > FEW_HOLDS;
-        let first = blocks.len();
         blocks.extend(seen.map(|resolved| placed(view, shown, *resolved, is_dense)));
-        uncover_roles(&mut blocks[first..]);
-    }
-}
-
-/// A brief role is drawn wider than it was. This keeps a lesser role that follows it from covering it again.
-fn uncover_roles(track: &mut [Placed]) {
-    for index in 1..track.len() {
-        let before = track[index - 1];
-        let block = &mut track[index];
-        let is_lesser = before.look.is_role() && before.piece.grade > block.piece.grade;
-        if is_lesser {
-            block.left = before.right.clamp(block.left, block.right);
-        }
     }
 }
 

@@ -78,7 +78,7 @@ pub(super) fn place(view: &View<'_>, rows: &[Row], kept: &mut Folded<Piece>) -> 
     });
     let grain = Grain::steady(scale.ns(SMALLEST));
     let sources: Vec<_> = sources.collect();
-    let pieces = kept.of(&sources, (view.visible(), grain, MOST), |_, piece| Some(piece));
+    let pieces = kept.of(&sources, (view.visible_of_trace(), grain, MOST), |_, piece| Some(piece));
     let (min, max) = scale.edges();
     let mut shades = Vec::new();
     for ((outages, _, top, bottom), pieces) in bands.into_iter().zip(pieces) {

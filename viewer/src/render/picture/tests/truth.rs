@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::data::lane::{Place, Subject};
+use crate::data::lane::Place;
 use crate::render::picture::Reason;
 use crate::test_support::seeded;
 
@@ -123,15 +123,4 @@ fn among_many_messages_only_those_of_the_selection_have_arrows() {
     assert_eq!(reasons(30_000, Emphasis { witnesses: &[EventId(5)], ..Emphasis::default() }), [(4, Reason::Witness)]);
     assert_eq!(reasons(300, selected), [(2, Reason::Selected), (0, Reason::InView)]);
     assert_eq!(reasons(300, Emphasis { is_election: true, ..selected }), [(2, Reason::Selected)]);
-}
-
-#[test]
-fn a_leadership_of_less_than_a_pixel_is_not_covered_by_the_next_role() {
-    let fixture = collapsed(&run(&[(0, 0, 0), (500_000, 0, 2), (1, 0, 0), (500_000, 0, 1)]));
-    let picture = fixture.view(fixture.scene.span.fit(), 0.0, 800.0, &[]);
-    let lane = fixture.scene.lanes.iter().position(|lane| matches!(lane.subject, Subject::Role(_))).unwrap();
-    let mut roles = picture.blocks.iter().filter(|block| block.lane as usize == lane);
-    let leader = roles.find(|block| block.look == Look::Leader).unwrap();
-    assert!(leader.right - leader.left >= 0.999);
-    assert_eq!(roles.next().unwrap().left, leader.right);
 }
