@@ -75,7 +75,9 @@ pub(super) fn track(material: &Material<'_, '_>, events: &[EventId], tracks: &mu
         // A tester changes the network in several steps, and nothing happens in the states between them.
         let is_same_change = |last: &mut Block| {
             let is_next = last.end.is_none() && last.begin.0 + 1 == event.id().0;
-            is_next && event.kind() == Some(Kind::Fault) && material.trace.event(last.begin).ts() == event.ts()
+            is_next
+                && event.kind() == Some(Kind::Fault)
+                && material.clock.at(last.begin) == material.clock.at(event.id())
         };
         if blocks.pop_if(is_same_change).is_some() {
             labels.pop();

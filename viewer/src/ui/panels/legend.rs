@@ -57,7 +57,7 @@ const BLOCKS: &[(Sample, &str)] = &[
     (Block(Look::Down, "stopped"), "down, asleep, or in an unknown role"),
     (Block(Look::Step, "one(7)"), "a step, peers that are cut off, an operation or a value"),
     (Block(Look::Held, "holder"), "a lock is held"),
-    (Block(Look::HeldContended, "holder · 2 wait"), "a lock is held while tasks wait for it"),
+    (Block(Look::HeldContended, "holder · 2 tasks wait"), "a lock is held while tasks wait for it"),
     (Block(Look::WaitsForLock, "waits"), "a task waits for a lock"),
     (Block(Look::WaitsForReply, "waits"), "a task waits for a reply, a channel or another task"),
     (Block(Look::Failed, "failed"), "a failed test, two leaders in a term, or two holders"),
