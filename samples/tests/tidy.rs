@@ -56,7 +56,8 @@ fn uses(folder: &str, but: &[&str], words: &[&str]) -> Vec<String> {
 }
 
 /// The sources of the analyzer's crates, from the lowest.
-const ANALYZER: [&str; 8] = [
+const ANALYZER: [&str; 9] = [
+    "analyzer/import/src/",
     "analyzer/trace/src/",
     "analyzer/detect/src/",
     "analyzer/report/src/",

@@ -4,6 +4,7 @@
 //! at a time.
 
 use crate::output::Output;
+use crate::prefix::Line;
 
 /// A file format that can be imported.
 #[derive(Debug)]
@@ -24,4 +25,16 @@ pub(crate) trait Parser: Send {
 
     /// Converts whatever is pending at the end of the file.
     fn finish(&mut self, _out: &mut Output) {}
+}
+
+/// Like [`Parser`], for a log that other parsers see first, so that the prefixes of its lines are known.
+pub(crate) trait LineParser: Send {
+    fn line(&mut self, line: Line<'_>, out: &mut Output);
+
+    fn finish(&mut self, out: &mut Output);
+
+    /// The test that the following lines belong to.
+    fn test(&self) -> Option<&str> {
+        None
+    }
 }

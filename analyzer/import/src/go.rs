@@ -1,57 +1,39 @@
-//! Imports the output of Go's tools as trace events: goroutine dumps and profiles, race reports and `go test -json`.
+//! Imports the output of Go's tools as trace events: goroutine dumps and profiles, and race reports.
 //!
 //! Dumps and race reports can appear anywhere in a log, so this module also wraps other log parsers to extract them.
 
 pub(crate) mod assertions;
-mod dump;
+pub(crate) mod dump;
 mod profile;
-mod race;
+pub(crate) mod race;
 mod stack;
-mod test_json;
 pub mod test_output;
 #[cfg(test)]
 mod tests;
 
-use self::assertions::Assertions;
 pub use self::dump::GOROUTINE_TOPIC;
 pub use self::race::{RACE_TOPIC, race_events};
-pub(crate) use self::test_json::TEST_JSON;
-use crate::format::{Format, Parser};
+use crate::format::{LineParser, Parser};
 use crate::output::Output;
-use crate::prefix;
-use crate::print::PrintLog;
-
-pub(crate) const DUMP: Format = Format {
-    name: "go-dump",
-    description: "Go goroutine dumps and panics",
-    recognizes: |head| head.lines().map(prefix::strip).any(dump::is_header),
-    parser: || with_reports(PrintLog::default()),
-};
-
-pub(crate) const RACE: Format = Format {
-    name: "go-race",
-    description: "Go race reports",
-    recognizes: |head| head.lines().map(prefix::strip).any(race::is_header),
-    ..DUMP
-};
+use crate::prefix::Line;
+use crate::text::has_no_break_space;
 
 /// Finds the reports of Go's runtime in a program's output.
 #[derive(Default)]
 pub(crate) struct Reports {
     /// The test that the following lines belong to.
     pub(crate) test: Option<String>,
-    dumps: dump::Dumps,
+    pub(crate) dumps: dump::Dumps,
     races: race::Races,
 }
 
 impl Reports {
-    /// Returns whether the line was consumed as part of a report.
+    /// Returns whether the line, which has no prefix of a collector, was consumed as part of a report.
     pub(crate) fn line(&mut self, line: &str, out: &mut Output) -> bool {
         // Text copied from a web page has no-break spaces.
-        if line.contains('\u{a0}') {
-            return self.line(&line.replace('\u{a0}', " "), out);
+        if has_no_break_space(line) {
+            return self.line(Line::new(&line.replace('\u{a0}', " ")).bare, out);
         }
-        let line = prefix::strip(line);
         self.races.line(line, self.test.as_deref(), out) || self.dumps.line(line, self.test.as_deref(), out)
     }
 
@@ -63,52 +45,37 @@ impl Reports {
 }
 
 /// A parser that converts the reports in a log, and passes all other lines to `log`.
-pub(crate) fn with_reports(log: PrintLog) -> Box<dyn Parser> {
-    let inner = WithReports { log, test: |log| log.test.clone(), reports: Reports::default() };
-    Box::new(WithAssertions { inner, assertions: Assertions::default() })
-}
-
-/// Like [`with_reports`], for the log of a server that is written in Go.
-pub(crate) fn server_with_reports(log: impl Parser + 'static) -> Box<dyn Parser> {
-    Box::new(WithReports { log, test: |_| None, reports: Reports::default() })
-}
-
-struct WithReports<P> {
+pub(crate) struct WithReports<P> {
     log: P,
-    test: fn(&P) -> Option<String>,
     reports: Reports,
 }
 
-impl<P: Parser> Parser for WithReports<P> {
-    fn line(&mut self, line: &str, out: &mut Output) {
-        self.reports.test = (self.test)(&self.log);
-        let is_consumed = self.reports.line(line, out);
+impl<P: LineParser> WithReports<P> {
+    pub(crate) fn new(log: P) -> Self {
+        WithReports { log, reports: Reports::default() }
+    }
+
+    pub(crate) fn convert(&mut self, line: Line<'_>, out: &mut Output) {
+        if self.reports.test.as_deref() != self.log.test() {
+            self.reports.test = self.log.test().map(str::to_owned);
+        }
+        let is_consumed = self.reports.line(line.bare, out);
         // The package's summary line repeats the failure that a dump has reported.
-        let is_repeated = self.reports.dumps.has_failed && prefix::strip(line).starts_with("FAIL\t");
+        let is_repeated = self.reports.dumps.has_failed && line.bare.starts_with("FAIL\t");
         self.reports.dumps.has_failed &= !is_repeated;
         if !is_consumed && !is_repeated {
             self.log.line(line, out);
         }
     }
+}
+
+impl<P: LineParser> Parser for WithReports<P> {
+    fn line(&mut self, line: &str, out: &mut Output) {
+        self.convert(Line::new(line), out);
+    }
 
     fn finish(&mut self, out: &mut Output) {
         self.reports.finish(out);
         self.log.finish(out);
-    }
-}
-
-struct WithAssertions {
-    inner: WithReports<PrintLog>,
-    assertions: Assertions,
-}
-
-impl Parser for WithAssertions {
-    fn line(&mut self, line: &str, out: &mut Output) {
-        self.assertions.line(line, |line| self.inner.line(line, out));
-    }
-
-    fn finish(&mut self, out: &mut Output) {
-        self.assertions.finish(|line| self.inner.line(line, out));
-        self.inner.finish(out);
     }
 }

@@ -10,6 +10,11 @@ pub(crate) fn level(word: &str) -> Option<&'static str> {
         ("debug", &["debug", "debu", "dbg", "debg"]),
         ("trace", &["trace", "trac", "trc", "trce"]),
     ];
+    /// That of `information+255`.
+    const LONGEST: usize = 15;
+    if !(3..=LONGEST).contains(&word.len()) {
+        return None;
+    }
     let name = match word.split_once(['+', '-']) {
         Some((name, offset)) if offset.parse::<u8>().is_ok() => name,
         _ => word,

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use regex::Regex;
-use serde_json::Value;
 
-use crate::clocks::ClockLogs;
+use crate::value::Value;
+use crate::vector_clocks::ClockLogs;
 
 /// Where a log comes from.
 #[derive(Clone, Debug, Default)]
@@ -66,10 +66,10 @@ impl Origin {
     }
 
     /// The id of the peer, if this is the file of one.
-    pub(crate) fn peer(&self) -> Option<Value> {
+    pub(crate) fn peer(&self) -> Option<Value<'_>> {
         match self.number {
             Some(number) if !self.shares_number => Some(number.into()),
-            _ => self.name.as_deref().map(crate::rules::scalar),
+            _ => self.name.as_deref().map(Value::of_printed),
         }
     }
 }
@@ -135,20 +135,20 @@ mod tests {
             ("Server_2-2026-01-02.log.3.gz", json!(2)),
             ("n3/raft.log", json!(3)),
             ("node-8001.txt", json!(8001)),
-            ("raft1.log", Value::Null),
-            ("server-2026-01-02.log", Value::Null),
-            ("node_127.0.0.1.log", Value::Null),
-            ("3node_5.log", Value::Null),
-            ("app.log app.log.1", Value::Null),
-            ("/dev/fd/63 /dev/fd/62", Value::Null),
-            ("- beta.log", Value::Null),
+            ("raft1.log", json!(null)),
+            ("server-2026-01-02.log", json!(null)),
+            ("node_127.0.0.1.log", json!(null)),
+            ("3node_5.log", json!(null)),
+            ("app.log app.log.1", json!(null)),
+            ("/dev/fd/63 /dev/fd/62", json!(null)),
+            ("- beta.log", json!(null)),
             ("alpha.log beta.log", json!("alpha")),
             ("run/a/raft.log run/b/raft.log", json!("a")),
             ("node1.log node1.log.1 node2.log", json!(1)),
             ("g1/node1.log g2/node1.log g1/node2.log", json!("g1/node1")),
         ] {
             let all: Vec<PathBuf> = paths.split(' ').map(PathBuf::from).collect();
-            assert_eq!(Origin::new(&all[0], &all).peer().unwrap_or_default(), expected, "{paths}");
+            assert_eq!(json!(Origin::new(&all[0], &all).peer()), expected, "{paths}");
         }
     }
 }

@@ -1,19 +1,29 @@
 //! The sink to which an importer writes while it converts a log file.
 //!
-//! It serializes events as JSON Lines, and adds the trace header, timestamps and line numbers. It also collects notes
+//! It builds the trace from the events, and adds its header, timestamps and line numbers. It also collects notes
 //! for the user, and *gaps*: reasons why the file cannot be checked completely.
 
 mod merge;
+mod waiting;
 
 use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
 
-use serde_json::{Map, Value, json};
+use peerscope_format::header::TraceHeader;
+use peerscope_format::json::Builder;
+use peerscope_format::value::ValueRef;
+use peerscope_format::wire::{Image, Problem};
 
 use self::merge::Merge;
+use self::waiting::{Store, Stored};
+use crate::event::{Event, Guess};
 use crate::origin::Origin;
-use crate::print::doubts::Guess;
+use crate::record::Record;
 use crate::rules::Rule;
-use crate::time::{self, Clock, DAY, Stamp};
+use crate::share::is_most;
+use crate::time::{self, Clock, DAY, Stamp, UsualZone};
+use crate::value::Value;
 
 /// The `meta` key for the time of day at `ts` 0, in nanoseconds since midnight as the log prints it. An event has a
 /// field of this name if its line has another time than its `ts` gives, or null if the line has none.
@@ -25,6 +35,16 @@ const MAX_NOTES: usize = 20;
 const MAX_UNTIMED: usize = 1 << 20;
 /// How much output may wait for the name of its test.
 const MAX_HELD: usize = 8 << 20;
+
+/// The result of an import.
+pub struct Imported {
+    /// The events.
+    pub image: Image,
+    /// Events that are invalid.
+    pub problems: Vec<Problem>,
+    /// What else is known about the file.
+    pub summary: Summary,
+}
 
 /// The result of an import, besides its events.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -48,9 +68,17 @@ struct Tally {
     count: u64,
 }
 
+/// The times of an event.
+#[derive(Clone, Copy)]
+struct Times {
+    ts: u64,
+    /// The time of day of its line, if that does not follow from `ts`.
+    printed: Option<u64>,
+}
+
 /// The destination of a parser.
 pub(crate) struct Output {
-    pub(crate) rules: Vec<Rule>,
+    pub(crate) rules: Arc<[Rule]>,
     pub(crate) origin: Origin,
     /// The first lines of the file, the last of which may be truncated.
     pub(crate) preview: String,
@@ -60,18 +88,22 @@ pub(crate) struct Output {
     pub(crate) interruption: Option<String>,
     /// Whether `go test` has run tests without announcing them, as it does without `-v`.
     pub(crate) has_unnamed_tests: bool,
-    /// Where in `bytes` the events begin that wait for the name of their test.
+    format: &'static str,
+    trace: Builder,
+    /// The events that wait for the first timestamp or for the name of their test.
+    waiting: Vec<(Stored, Times)>,
+    store: Store,
+    /// Where in `waiting` the events begin that wait for their test.
     held: Option<usize>,
-    /// Serialized events that the reader has not taken yet.
-    bytes: Vec<u8>,
-    /// `None` once it is written.
-    header: Option<Value>,
+    /// Whether the header is final, so that events need not wait for it.
+    has_header: bool,
+    header: TraceHeader,
     /// The time that `ts` counts from.
     zero: Option<u64>,
     ts: u64,
     clock: Clock,
     /// Whether most timestamps are times of day, and do not count from the start of the program.
-    pub(crate) has_times_of_day: bool,
+    has_times_of_day: bool,
     /// The time of day at `ts` 0, and that of the latest timestamp.
     of_day_at_zero: Option<u64>,
     of_day: Option<u64>,
@@ -83,20 +115,27 @@ pub(crate) struct Output {
     pub(crate) earlier_line: Option<u64>,
     summary: Summary,
     skipped: Vec<Tally>,
+    /// The events as they were given to `trace`, which normalizes them.
+    #[cfg(test)]
+    pub(crate) written: Arc<std::sync::Mutex<Vec<serde_json::Value>>>,
 }
 
 impl Output {
-    pub(crate) fn new(format: &str, rules: &[Rule]) -> Self {
+    pub(crate) fn new(format: &'static str, origin: Origin, rules: &[Rule]) -> Self {
         Self {
-            rules: rules.to_vec(),
-            origin: Origin::default(),
+            rules: rules.into(),
+            origin,
             preview: String::new(),
             exit: None,
             interruption: None,
             has_unnamed_tests: false,
+            format,
+            trace: Builder::default(),
+            waiting: Vec::new(),
+            store: Store::default(),
             held: None,
-            bytes: Vec::new(),
-            header: Some(json!({"peerscope": 1, "unit": "ns", "meta": {"imported": format}})),
+            has_header: false,
+            header: TraceHeader::default(),
             zero: None,
             ts: 0,
             clock: Clock::default(),
@@ -108,6 +147,8 @@ impl Output {
             earlier_line: None,
             summary: Summary::default(),
             skipped: Vec::new(),
+            #[cfg(test)]
+            written: Arc::default(),
         }
     }
 
@@ -116,9 +157,21 @@ impl Output {
         self.earlier_line.unwrap_or(self.summary.lines)
     }
 
-    /// Keeps all following events back until the end, and then writes them by time.
-    pub(crate) fn merge_by_time(&mut self) {
-        self.merge = Some(Merge::default());
+    /// Decides how to treat the times of a file that begins with `records`.
+    pub(crate) fn survey_times(&mut self, records: &[Record<'_>], has_tests: bool) {
+        let stamps = || records.iter().filter_map(|record| record.time);
+        self.has_times_of_day = is_most(stamps().filter(|stamp| stamp.of_day.is_some()).count(), stamps().count());
+        let dates = stamps().filter(|stamp| time::is_date(stamp.nanos)).count();
+        let zones = Vec::from_iter(stamps().filter_map(|stamp| stamp.zone));
+        self.clock.usual_zone = match zones.first() {
+            Some(zone) if 2 * zones.len() > dates => UsualZone::East(*zone),
+            _ if dates > 0 => UsualZone::Unstated,
+            _ => UsualZone::Unknown,
+        };
+        // The lines of a test must stay between its first and its last.
+        if !has_tests && records.iter().any(|record| record.writer.is_some()) {
+            self.merge = Some(Merge::default());
+        }
     }
 
     /// Begins a line of `writer`, which is empty if the log names none. Each test may start its own clock.
@@ -147,16 +200,16 @@ impl Output {
         let before = self.ts;
         self.set_time(nanos);
         self.ts = self.ts.max(before);
-        // The header can no longer change once it is written.
-        if self.of_day_at_zero.is_none() && self.header.is_some() {
+        // Events that have been written rely on the header.
+        if self.of_day_at_zero.is_none() && !self.has_header {
             self.of_day_at_zero = self.of_day.map(|of_day| (of_day + DAY - self.ts % DAY) % DAY);
         }
     }
 
     /// Marks `event` as that of a line without a time, so that it is not shown with the time of another.
-    pub(crate) fn mark_untimed(&self, event: &mut Map<String, Value>) {
+    pub(crate) fn mark_untimed(&self, event: &mut Event<'_>) {
         if self.has_times_of_day {
-            event.insert(TIME_OF_DAY.into(), Value::Null);
+            event.set(TIME_OF_DAY, Value::Null);
         }
     }
 
@@ -164,17 +217,13 @@ impl Output {
         let Some(merge) = self.merge.take() else { return };
         let exit = self.exit;
         let of_day = self.of_day;
-        for event in merge.into_sorted() {
+        let (events, store) = merge.into_sorted();
+        for event in events {
             self.of_day = event.of_day;
             if let Some(time) = event.time {
                 self.advance_to(time);
             }
-            // Adding the times to the text is much faster than parsing it again.
-            self.bytes.extend(event.json.strip_suffix(b"}").unwrap_or(&event.json));
-            if let Some(printed) = self.other_time_of_day() {
-                self.bytes.extend(format!(",\"{TIME_OF_DAY}\":{printed}").bytes());
-            }
-            self.bytes.extend(format!(",\"ts\":{}}}\n", self.ts).bytes());
+            self.write(&store.get(&event.stored), self.times());
         }
         self.exit = exit;
         self.of_day = of_day;
@@ -190,70 +239,66 @@ impl Output {
 
     /// Chooses the origin of `ts`, and gives the events so far the time of the `first` timestamp.
     fn start_clock(&mut self, first: u64) -> u64 {
-        if time::is_date(first) || self.header.is_none() {
+        if time::is_date(first) || self.has_header {
             return first;
         }
         // Without a date in the header, only the times as printed align this file with others.
-        let held = self.held.map(|start| self.bytes.split_off(start));
-        let earlier = std::mem::take(&mut self.bytes);
-        self.rewrite(&earlier, |event| event["ts"] = first.into());
-        if let Some(held) = held {
-            self.hold();
-            self.rewrite(&held, |event| event["ts"] = first.into());
-        }
+        self.waiting.iter_mut().for_each(|(_, times)| times.ts = first);
         0
     }
 
-    /// Writes an event, a JSON object. Adds `ts` and `line` unless it has them.
-    pub(crate) fn event(&mut self, mut event: Value) {
-        let Some(fields) = event.as_object_mut() else { return };
-        fields.entry("line").or_insert(self.line().into());
+    /// Writes an event. Adds its time, and `line` unless it has that.
+    pub(crate) fn event<'e>(&mut self, event: impl Into<Event<'e>>) {
+        let mut event = event.into();
+        event.set_default("line", Some(self.line()));
+        // Only a program's own field can have this name.
+        event.remove("ts");
         self.summary.events += 1;
         if let Some(merge) = &mut self.merge {
-            fields.remove("ts");
-            let of_day = if fields.contains_key(TIME_OF_DAY) { None } else { self.of_day };
-            let mut json = Vec::new();
-            write_json(&mut json, &event);
-            return merge.push(json, of_day);
+            merge.push(&event, self.of_day);
+        } else if self.has_header && self.held.is_none() && self.waiting.is_empty() {
+            self.write(&event, self.times());
+        } else {
+            let stored = self.store.push(&event);
+            self.waiting.push((stored, self.times()));
         }
-        fields.entry("ts").or_insert(self.ts.into());
-        if let Some(printed) = self.other_time_of_day() {
-            fields.entry(TIME_OF_DAY).or_insert(printed.into());
-        }
-        write_line(&mut self.bytes, &event);
     }
 
-    /// The time of day of the current line, if it does not follow from `ts`.
-    fn other_time_of_day(&self) -> Option<u64> {
-        let by_ts = (self.of_day_at_zero? + self.ts % DAY) % DAY;
-        self.of_day.filter(|printed| *printed != by_ts)
+    fn write(&mut self, event: &Event<'_>, Times { ts, printed }: Times) {
+        let printed = if event.has(TIME_OF_DAY) { None } else { printed };
+        #[cfg(test)]
+        self.written.lock().unwrap().push(event.clone().with("ts", ts).to_json(printed.map(|it| (TIME_OF_DAY, it))));
+        self.trace.scalar("ts", ValueRef::U64(ts));
+        event.write_to(&mut self.trace);
+        if let Some(printed) = printed {
+            self.trace.scalar(TIME_OF_DAY, ValueRef::U64(printed));
+        }
+        self.trace.end_event(event.get("line").and_then(Value::as_u64).unwrap_or(self.line()));
+    }
+
+    /// The times of the current line.
+    fn times(&self) -> Times {
+        let by_ts = self.of_day_at_zero.map(|at_zero| (at_zero + self.ts % DAY) % DAY);
+        let printed = self.of_day.filter(|printed| by_ts.is_some_and(|by_ts| *printed != by_ts));
+        Times { ts: self.ts, printed }
     }
 
     /// Keeps the following events back until [`Self::release`], because their test is not known yet.
     pub(crate) fn hold(&mut self) {
-        self.held = Some(self.bytes.len());
+        self.held = Some(self.waiting.len());
     }
 
     /// Assigns the held events to `test`, except those that name a test or end one.
     pub(crate) fn release(&mut self, test: Option<&str>) {
         let (Some(start), Some(test)) = (self.held.take(), test) else { return };
-        let held = self.bytes.split_off(start);
-        self.rewrite(&held, |event| {
-            if event["test"].is_null() && event["kind"] != "test.end" {
-                event["test"] = test.into();
+        let before = std::mem::take(&mut self.store);
+        for (at, (stored, _)) in self.waiting.iter_mut().enumerate() {
+            let mut event = before.get(stored);
+            let has_test = event.get("test").is_some_and(|test| *test != Value::Null);
+            if at >= start && !has_test && !event.is("test.end") {
+                event.set("test", test);
             }
-        });
-    }
-
-    /// Writes the serialized `events` again, after applying `change` to each.
-    fn rewrite(&mut self, events: &[u8], change: impl Fn(&mut Value)) {
-        for line in events.split_inclusive(|byte| *byte == b'\n') {
-            let Ok(mut event) = serde_json::from_slice::<Value>(line) else {
-                self.bytes.extend(line);
-                continue;
-            };
-            change(&mut event);
-            write_line(&mut self.bytes, &event);
+            *stored = self.store.push(&event);
         }
     }
 
@@ -283,7 +328,7 @@ impl Output {
     /// reports a clean result.
     pub(crate) fn lose(&mut self, reason: &str) {
         self.skip(reason);
-        self.event(json!({"kind": "lost", "events": 1, "why": "invalid record"}));
+        self.event(Event::new("lost").with("events", 1).with("why", "invalid record"));
     }
 
     /// Adds to [`Summary::cluster_ids`].
@@ -295,35 +340,55 @@ impl Output {
         self.summary.lines += 1;
     }
 
-    /// Moves the output that is ready to `buffer`.
-    pub(crate) fn drain(&mut self, buffer: &mut Vec<u8>, at_end: bool) {
-        if at_end || self.merge.as_ref().is_some_and(Merge::is_full) {
-            self.write_merged();
+    /// Writes the events that need not wait any longer.
+    pub(crate) fn end_line(&mut self) {
+        if self.zero.is_some() || self.store.size() > MAX_UNTIMED {
+            self.fix_header();
         }
-        if let Some(status) = self.exit.take_if(|_| at_end && self.interruption.is_none()) {
-            let mut end = json!({"kind": "process.end", "how": format!("exit {status}")});
-            if self.has_unnamed_tests {
-                end[Guess::FIELD] = Guess::Test.name().into();
-            }
-            self.event(end);
+        if self.store.size() > MAX_HELD {
+            self.held = None;
         }
-        let ready = at_end || self.zero.is_some() || self.bytes.len() > MAX_UNTIMED;
-        if let Some(mut header) = self.header.take_if(|_| ready) {
-            if let Some(zero) = self.zero.filter(|&zero| time::is_date(zero)) {
-                header["start"] = time::rfc3339(zero).into();
-            }
-            if let Some(of_day) = self.of_day_at_zero {
-                header["meta"][TIME_OF_DAY] = of_day.into();
-            }
-            write_line(buffer, &header);
-        }
-        self.held.take_if(|_| at_end || self.bytes.len() > MAX_HELD);
-        if self.header.is_none() && self.held.is_none() {
-            buffer.append(&mut self.bytes);
+        if self.has_header && self.held.is_none() && !self.waiting.is_empty() {
+            self.write_waiting();
         }
     }
 
-    pub(crate) fn into_summary(mut self) -> Summary {
+    fn write_waiting(&mut self) {
+        let store = std::mem::take(&mut self.store);
+        for (stored, times) in std::mem::take(&mut self.waiting) {
+            self.write(&store.get(&stored), times);
+        }
+    }
+
+    fn fix_header(&mut self) {
+        if std::mem::replace(&mut self.has_header, true) {
+            return;
+        }
+        self.header.start = self.zero.filter(|&zero| time::is_date(zero)).map(time::rfc3339);
+        self.header.meta.push(("imported".to_owned(), self.format.into()));
+        self.header.meta.extend(self.of_day_at_zero.map(|of_day| (TIME_OF_DAY.to_owned(), of_day.into())));
+    }
+
+    pub(crate) fn finish(mut self) -> io::Result<Imported> {
+        self.write_waiting();
+        self.write_merged();
+        if let Some(status) = self.exit
+            && self.interruption.is_none()
+        {
+            let mut end = Event::new("process.end").with("how", format!("exit {status}"));
+            if self.has_unnamed_tests {
+                Guess::Test.mark(&mut end);
+            }
+            self.event(end);
+            self.write_waiting();
+        }
+        self.fix_header();
+        let trace = std::mem::take(&mut self.trace).finish(self.header.clone());
+        let (image, problems) = trace.map_err(io::Error::other)?;
+        Ok(Imported { image, problems, summary: self.into_summary() })
+    }
+
+    fn into_summary(mut self) -> Summary {
         if let Some(line) = self.first_step_back {
             let note = format!(
                 "line {line}: the time goes backwards, so later lines are not in the order of their times; if this log \
@@ -337,13 +402,4 @@ impl Output {
         }));
         self.summary
     }
-}
-
-fn write_json(bytes: &mut Vec<u8>, value: &Value) {
-    serde_json::to_writer(bytes, value).expect("a JSON value can be written to memory");
-}
-
-fn write_line(bytes: &mut Vec<u8>, value: &Value) {
-    write_json(bytes, value);
-    bytes.push(b'\n');
 }

@@ -4,131 +4,59 @@
 //! event, unless a user-defined rule or its structured fields give it another kind. A peer or term that is only guessed
 //! from the text is put on `log` events alone.
 
-pub(crate) mod authors;
-pub(crate) mod console;
+mod authors;
 pub(crate) mod continued;
 pub(crate) mod doubts;
-pub(crate) mod dslogs;
-pub(crate) mod env_logger;
-pub(crate) mod fields;
-pub(crate) mod go_log;
-mod groups;
-mod guess;
 mod harness;
 pub(crate) mod matches;
+mod meanings;
 pub(crate) mod memory;
-mod pretty;
-mod record;
 pub(crate) mod rust_tests;
-pub(crate) mod structured;
 #[cfg(test)]
 mod tests;
-mod trailing;
 pub(crate) mod unread;
 mod usage;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use serde_json::{Map, Value};
-
 use self::authors::{Authors, Basis};
 use self::continued::Records;
-use self::doubts::Guess;
 use self::harness::Harness;
 use self::matches::Matches;
+use self::meanings::{Named, SCOPE};
 use self::memory::Memory;
-pub(crate) use self::record::Record;
 use self::rust_tests::RustTests;
 use self::unread::Unread;
-use crate::format::{Format, Parser};
-use crate::level::level;
+use crate::event::{Event, Guess};
+use crate::fields::Fields;
+use crate::format::LineParser;
+use crate::guess;
 use crate::origin::Origin;
 use crate::output::Output;
-use crate::prefix::{self, Writers};
-
-/// Lines without a known prefix.
-pub(crate) const FORMAT: Format = Format {
-    name: "test-output",
-    description: "output of `go test`, `cargo test` and nextest",
-    recognizes: |head| {
-        head.lines().map(prefix::strip).any(|line| harness::is_marker(line) || rust_tests::is_marker(line))
-    },
-    parser,
-};
-
-pub(crate) type Fields = Map<String, Value>;
-
-fn parser() -> Box<dyn Parser> {
-    Box::new(PrintLog::default())
-}
+use crate::prefix::{self, Line};
+use crate::record::Record;
+use crate::rules::Rule;
+use crate::syntax::{self, pretty, structured};
+use crate::text::with_plain_spaces;
+use crate::value::Value;
+use crate::writers::Writers;
 
 /// Whether enough of the lines of a text begin with a peer, a level or a container for it to be a log.
 pub(crate) fn is_log(head: &str) -> bool {
     let writers = Writers::new(head);
     let lines = || head.lines().filter(|line| !line.trim().is_empty());
     let is_logged = |line: &&str| {
-        let record = Record::parse(line, &writers);
+        let record = syntax::parse(Line::new(line), &writers);
         record.has_header || record.writer.is_some() || guess::subject(line.trim()).is_some()
     };
     let logged = lines().filter(is_logged).count();
     logged >= 2 && 5 * logged >= lines().count()
 }
 
-/// Tells `out` how to treat the times of a file that begins with `records`.
-pub(crate) fn survey_times(records: &[Record<'_>], has_tests: bool, out: &mut Output) {
-    let stamps = || records.iter().filter_map(|record| record.time);
-    out.has_times_of_day = authors::is_most(stamps().filter(|stamp| stamp.of_day.is_some()).count(), stamps().count());
-    // The lines of a test must stay between its first and its last.
-    if !has_tests && records.iter().any(|record| record.writer.is_some()) {
-        out.merge_by_time();
-    }
-}
-
-fn is_marker(line: &str) -> bool {
-    let line = prefix::strip(line.trim());
+/// Whether a test runner has printed `line`, which has no prefix of a collector.
+pub(crate) fn is_marker(line: &str) -> bool {
     harness::is_marker(line) || rust_tests::is_marker(line)
-}
-
-/// The term of a line that another format has parsed into its `text` and `fields`. It is only for display.
-pub(crate) fn guessed_term(text: &str, fields: &Fields) -> Option<u64> {
-    Record { message: text.into(), fields: fields.clone(), ..Record::default() }.guessed_term(true)
-}
-
-pub(crate) fn set_default(event: &mut Fields, name: &str, value: Option<impl Into<Value>>) {
-    if let Some(value) = value {
-        event.entry(name).or_insert(value.into());
-    }
-}
-
-/// Replaces the no-break spaces that text copied from a web page has. Those in a quoted value are the program's.
-pub(crate) fn with_plain_spaces(line: &str) -> Cow<'_, str> {
-    const NO_BREAK: char = '\u{a0}';
-    if !line.contains(NO_BREAK) {
-        return line.into();
-    }
-    let mut plain = String::new();
-    let mut rest = line;
-    while !rest.is_empty() {
-        let (piece, after) = structured::token(rest, |c| c == '"').unwrap_or((rest, ""));
-        let is_quoted = piece.starts_with('"') && piece.ends_with('"');
-        plain += &if is_quoted { piece.to_owned() } else { piece.replace(NO_BREAK, " ") };
-        rest = after;
-    }
-    plain.into()
-}
-
-/// Splits off the first word.
-fn word(text: &str) -> (&str, &str) {
-    let text = text.trim_start();
-    text.split_once([' ', '\t']).unwrap_or((text, ""))
-}
-
-/// Parses `raft.go:12` or `src/raft.rs:12:`.
-fn location(word: &str) -> Option<String> {
-    let word = word.trim_end_matches(':');
-    let (file, line) = word.rsplit_once(':')?;
-    ((file.ends_with(".go") || file.ends_with(".rs")) && line.parse::<u32>().is_ok()).then(|| word.to_owned())
 }
 
 /// How the run was stopped from outside, if the line says so. A terminal echoes Ctrl-C as `^C`.
@@ -158,7 +86,6 @@ pub(crate) struct PrintLog {
     embedded: bool,
     harness: Harness,
     rust_tests: RustTests,
-    has_started: bool,
     matches: Matches,
     writers: Writers,
     has_tests: bool,
@@ -188,53 +115,69 @@ impl PrintLog {
     }
 
     /// Updates the current test, and returns the part of the line that the program printed.
-    fn printed<'a>(&mut self, raw: &'a str, out: &mut Output) -> &'a str {
-        if !std::mem::replace(&mut self.has_started, true) {
-            out.hold();
-        }
-        let line = prefix::strip(raw).trim_start_matches("^C");
-        match self.rust_tests.line(line, &mut self.test, out) {
-            Some(rest) => rest,
-            None if self.harness.line(line, &mut self.test, out) => "",
-            None => raw,
+    fn printed<'a>(&mut self, line: Line<'a>, out: &mut Output) -> Line<'a> {
+        let bare = line.bare.trim_start_matches("^C");
+        match self.rust_tests.line(bare, &mut self.test, out) {
+            Some(rest) => Line::new(rest),
+            None if self.harness.line(bare, &mut self.test, out) => Line::new(""),
+            None => line,
         }
     }
 
     /// The events that rules or structured fields derive from a line.
-    fn events(&mut self, line: &str, record: &Record<'_>, out: &mut Output) -> Vec<Fields> {
+    fn events<'r>(
+        &mut self,
+        line: &'r str,
+        record: &'r Record<'_>,
+        rules: &'r [Rule],
+        out: &mut Output,
+    ) -> Vec<Event<'r>> {
         let mut events = match &record.with_level {
-            Some(with_level) => self.matches.apply(&[with_level, &record.message, line], out),
-            None => self.matches.apply(&[&record.message, line], out),
+            Some(with_level) => self.matches.apply(&[with_level, &record.message, line], rules),
+            None => self.matches.apply(&[&record.message, line], rules),
         };
-        let peer = self.authors.as_ref().and_then(|authors| authors.named(record));
         let is_structured = events.is_empty();
+        if is_structured && !meanings::may_be_event(record) {
+            return events;
+        }
+        let peer = self.authors.as_ref().and_then(|authors| authors.named(record));
+        let of_file = self.authors.as_ref().and_then(Authors::of_file);
         if is_structured {
             let is_raft = self.structured_lines > 0 || self.authors.as_ref().is_some_and(|it| it.usage.has_raft_roles);
-            events = fields::events(record, peer.is_some(), is_raft, out);
-            self.has_remote_roles |= peer.is_none() && fields::has_role_or_vote(record) && authors::has_key(record);
+            let named = match peer {
+                Some(_) => Named::Peer,
+                None if authors::has_invalid_key(record) => Named::Invalid,
+                None => Named::Nobody,
+            };
+            events = meanings::events(record, named, is_raft, out);
+            self.has_remote_roles |= peer.is_none() && meanings::has_role_or_vote(record) && authors::has_key(record);
         }
-        for event in events.iter_mut().filter(|event| event["kind"] != "log") {
-            for (name, value) in fields::scope(record) {
-                event.entry(name).or_insert(value);
+        for event in events.iter_mut().filter(|event| !event.is("log")) {
+            for (name, meaning) in SCOPE {
+                event.set_default(name, meanings::in_scope(record, meaning).map(Value::lent));
             }
-            set_default(event, "peer", peer.cloned());
+            event.set_default("peer", peer.map(Value::lent));
+            if !is_structured {
+                event.set_default("peer", of_file.cloned());
+            }
         }
         if is_structured {
-            if !record.fields.contains_key("kind") {
+            if !record.fields.contains("kind") {
                 events.retain(|event| self.memory.is_change(event));
             }
-            if !events.is_empty() && fields::kind(record).is_none() && !doubts::has_own_term(record) {
+            if !events.is_empty() && meanings::kind(record).is_none() && !doubts::has_own_term(record) {
                 events.iter_mut().for_each(|event| Guess::Term.mark(event));
             }
             self.structured_lines += u64::from(!events.is_empty());
         }
         for (index, event) in events.iter_mut().enumerate() {
-            if event["kind"] == "log" {
-                *event = self.log_event(record, std::mem::take(event));
+            if event.is("log") {
+                self.complete_log(record, event);
                 continue;
             }
-            (self.has_events, out.exit) = (true, None);
-            let names_its_scope = event.contains_key("test") || event.contains_key("cluster");
+            self.has_events = true;
+            out.exit = None;
+            let names_its_scope = event.has("test") || event.has("cluster");
             let is_among_tests = self.has_parallel_tests || self.harness.parallel.overlap();
             if is_among_tests && !names_its_scope && !doubts::is_from_test_log(record) {
                 Guess::Test.mark(event);
@@ -242,61 +185,59 @@ impl PrintLog {
             // A line with a role and a vote is shown, and counted by rules, only once.
             let is_shown = is_structured && index > 0;
             if !is_shown {
-                fields::attach_line(record, event);
+                meanings::attach_line(record, event);
             }
         }
         events
     }
 
     /// Completes a `log` event. What a rule has put into `event` is not guessed.
-    fn log_event(&mut self, record: &Record<'_>, mut event: Fields) -> Fields {
-        record.add_text(&mut event);
-        let Some(authors) = &self.authors else { return event };
-        for (name, value) in authors.usage.scope(record) {
-            event.entry(name).or_insert(value);
-        }
-        let author = if event.contains_key("peer") { None } else { authors.of(record) };
+    fn complete_log<'r>(&mut self, record: &'r Record<'_>, event: &mut Event<'r>) {
+        record.add_text(event);
+        let Some(authors) = &self.authors else { return };
+        authors.usage.add_scope(record, event);
+        let author = if event.has("peer") { None } else { authors.of(record) };
         // Some labs indent each peer's lines to a column of its own.
         let names_own_peer = author.as_ref().is_some_and(|author| author.basis == Basis::Text);
         let first = if names_own_peer { None } else { self.records.continued_by(record) };
         if let Some(first) = first {
-            first.pass_on(&mut event);
+            first.pass_on(event);
         }
         if let Some(author) = author
-            && !event.contains_key("peer")
+            && !event.has("peer")
         {
-            event.insert("peer".into(), author.peer);
-            set_default(&mut event, "cluster", author.group);
+            event.set("peer", author.peer);
+            event.set_default("cluster", author.group);
             // The prefix is not part of the message, so it would be lost.
             let is_writer_hidden = matches!(author.basis, Basis::File | Basis::Text) && self.writers.are_several();
             if is_writer_hidden && record.topic.is_none() {
-                set_default(&mut event, "topic", record.writer.as_deref());
+                event.set_default("topic", record.writer.as_deref());
             }
             self.bases.insert(author.basis);
         }
         // Detectors trust `term` on any event, and a printed term may be that of a message or an entry.
         let term = if first.is_some() { None } else { record.guessed_term(authors.usage.has_short_terms) };
-        self.has_guessed_terms |= term.is_some() && !event.contains_key("term");
-        set_default(&mut event, "guessed_term", term);
-        event
+        self.has_guessed_terms |= term.is_some() && !event.has("term");
+        event.set_default("guessed_term", term);
     }
 
     /// Surveys the start of the file.
     fn survey(&mut self, out: &mut Output) {
         let head = if self.embedded {
-            let records = out.preview.lines().filter_map(|line| structured::object(prefix::strip(line)));
-            records.filter_map(|record| record.get("Output").map(fields::text)).collect()
+            let records = out.preview.lines().filter_map(|line| Fields::of_json(prefix::strip(line)));
+            records.filter_map(|record| Some(record.get("Output")?.text().into_owned())).collect()
         } else {
             out.preview.clone()
         };
         self.writers = Writers::new(&head);
-        let (markers, lines): (Vec<&str>, Vec<&str>) = head.lines().partition(|line| is_marker(line));
+        let (markers, lines): (Vec<&str>, Vec<&str>) =
+            head.lines().partition(|line| is_marker(prefix::strip(line.trim())));
         self.has_tests = !markers.is_empty();
         self.may_be_pretty = !self.embedded && lines.iter().any(|line| pretty::is_detail(line));
         let mut records = Vec::new();
         let mut firsts = Records::default();
         for (at, line) in lines.iter().enumerate() {
-            let mut record = Record::parse(line, &self.writers);
+            let mut record = syntax::parse(Line::new(line), &self.writers);
             if self.may_be_pretty && pretty::is_first(line) {
                 let following = &lines[at + 1..];
                 let count = following.iter().take_while(|line| pretty::is_detail(line)).count();
@@ -305,14 +246,18 @@ impl PrintLog {
             // A long stack trace says nothing about how the records name their peers.
             let is_continued = firsts.continued_by(&record).is_some() && guess::subject(&record.message).is_none();
             if !record.is_blank() && !is_continued {
-                firsts.begin(&record, &Fields::new());
+                firsts.begin(&record, &Event::default());
                 records.push(record);
             }
         }
         let origin = if self.embedded { &Origin::default() } else { &out.origin };
         self.authors = Some(Authors::new(&records, &self.writers, self.has_tests, origin));
         if !self.embedded {
-            survey_times(&records, self.has_tests, out);
+            out.survey_times(&records, self.has_tests);
+        }
+        // A test may print before its name appears.
+        if !self.embedded && self.has_tests {
+            out.hold();
         }
     }
 
@@ -349,26 +294,26 @@ impl PrintLog {
         let lines = std::mem::take(&mut self.pretty);
         for (at, (number, line)) in lines.iter().enumerate() {
             out.earlier_line = Some(*number);
-            self.convert(line, if at == 0 { &lines[1..] } else { &[] }, out);
+            self.convert(Line::new(line), if at == 0 { &lines[1..] } else { &[] }, out);
         }
         out.earlier_line = None;
     }
 
     /// Converts a line. In the `pretty` format, its `details` follow it.
-    fn convert(&mut self, line: &str, details: &[(u64, String)], out: &mut Output) {
-        let plain = with_plain_spaces(line);
+    fn convert(&mut self, line: Line<'_>, details: &[(u64, String)], out: &mut Output) {
+        let plain = with_plain_spaces(line.raw);
+        let line = if let Cow::Owned(plain) = &plain { Line::new(plain) } else { line };
         if out.interruption.is_none()
-            && let Some(how) = interruption(if self.embedded { &plain } else { prefix::strip(&plain) })
+            && let Some(how) = interruption(if self.embedded { line.raw } else { line.bare })
         {
             out.gap(format!("line {}: {how}; later events are unknown", out.line()));
             out.interruption = Some(how);
         }
-        let printed = if self.embedded { &plain } else { self.printed(&plain, out) };
-        let line = printed.trim();
-        let mut record = Record::parse(printed, &self.writers);
+        let printed = if self.embedded { line } else { self.printed(line, out) };
+        let mut record = syntax::parse(printed, &self.writers);
         pretty::complete(&mut record, details.iter().map(|(_, line)| line.as_str()));
         if record.is_blank() {
-            let is_of_test_runner = printed.len() < plain.len();
+            let is_of_test_runner = printed.raw.len() < line.raw.len();
             if is_of_test_runner {
                 self.records.end();
             }
@@ -377,64 +322,80 @@ impl PrintLog {
         if !self.embedded {
             out.begin_line(record.writer.as_deref().unwrap_or_default(), record.time, self.test.is_some());
         }
-        if record.level.is_none() && structured::is_damaged(line) {
+        let printed = printed.trim();
+        if record.level.is_none() && structured::is_damaged(printed.bare) {
             out.lose("invalid JSON log record; kept as text");
         }
         // Between two tests, the peers of both print under the same ids.
         let is_between_tests = self.harness.is_between_tests() && !self.rust_tests.is_in_test();
         self.memory.enter(self.test.as_deref(), is_between_tests);
-        let mut events = if is_between_tests { Vec::new() } else { self.events(line, &record, out) };
+        let rules = out.rules.clone();
+        let mut events = if is_between_tests { Vec::new() } else { self.events(printed.raw, &record, &rules, out) };
         if self.rust_tests.is_ambiguous() {
             let count = events.len();
-            events
-                .retain(|event| event["kind"] == "log" || event.contains_key("test") || event.contains_key("cluster"));
+            events.retain(|event| event.is("log") || event.has("test") || event.has("cluster"));
             if events.len() < count {
                 out.skip("output of parallel tests is not checked; run them with `--test-threads=1`");
             }
         }
         if events.is_empty() {
             self.text_lines += 1;
-            events.push(self.log_event(&record, Fields::new()));
+            let mut event = Event::new("log");
+            self.complete_log(&record, &mut event);
+            self.write(&record, event.has("peer"), [event], out);
+        } else {
+            self.write(&record, events.iter().any(|event| event.has("peer")), events, out);
         }
-        self.write(&record, events, out);
     }
 
     /// Writes the events of a line.
-    fn write(&mut self, record: &Record<'_>, events: Vec<Fields>, out: &mut Output) {
+    fn write<'r>(
+        &mut self,
+        record: &'r Record<'_>,
+        has_peer: bool,
+        events: impl IntoIterator<Item = Event<'r>>,
+        out: &mut Output,
+    ) {
         let first = self.records.continued_by(record);
         let is_continued = first.is_some();
         let has_time = self.embedded || record.time.is_some() || first.is_some_and(|first| first.has_time);
-        self.unread.count(record, events.iter().any(|event| event.contains_key("peer")), has_time, out);
-        for mut event in events {
+        self.unread.count(record, has_peer, has_time, out);
+        for event in events {
+            // From here on, it also borrows the name of the test.
+            let mut event: Event<'_> = event;
             self.memory.carry_term(&mut event);
-            set_default(&mut event, "test", self.test.as_deref());
+            event.set_default("test", self.test.as_deref());
             record.add_header(&mut event);
-            if !has_time && event["kind"] == "log" {
+            if !has_time && event.is("log") {
                 out.mark_untimed(&mut event);
             }
             if !is_continued {
                 self.records.begin(record, &event);
             }
-            out.event(event.into());
+            out.event(event);
         }
     }
 }
 
-impl Parser for PrintLog {
-    fn line(&mut self, line: &str, out: &mut Output) {
+impl LineParser for PrintLog {
+    fn line(&mut self, line: Line<'_>, out: &mut Output) {
         if self.authors.is_none() {
             self.survey(out);
         }
         let is_open = (1..=pretty::MAX_DETAILS).contains(&self.pretty.len());
-        let is_detail = is_open && pretty::is_detail(line);
+        let is_detail = is_open && pretty::is_detail(line.raw);
         if !is_detail {
             self.finish_pretty(out);
         }
-        if is_detail || self.may_be_pretty && pretty::is_first(line) {
-            self.pretty.push((out.line(), line.to_owned()));
+        if is_detail || self.may_be_pretty && pretty::is_first(line.raw) {
+            self.pretty.push((out.line(), line.raw.to_owned()));
         } else {
             self.convert(line, &[], out);
         }
+    }
+
+    fn test(&self) -> Option<&str> {
+        self.test.as_deref()
     }
 
     fn finish(&mut self, out: &mut Output) {

@@ -1,125 +1,87 @@
-//! Converts a log file to a JSON Lines trace as a stream.
-//!
-//! [`Reader`] feeds the input to the format's parser one line at a time, and exposes the resulting events through
-//! `Read` and `BufRead`.
+//! Converts a log to a trace in one pass. Each line is parsed once, and becomes events at once.
 
-use std::borrow::Cow;
-use std::io::{self, BufRead, Chain, Cursor, Read};
+use std::io::{self, BufRead, Read};
 
 use crate::format::{Format, Parser};
 use crate::origin::Origin;
-use crate::output::{Output, Summary};
+use crate::output::{Imported, Output};
 use crate::rules::Rule;
+use crate::text::{lines_of, strip_escapes};
 
 /// Longer lines are skipped and reported.
 pub const MAX_LINE: usize = 8 << 20;
 
 /// How much of a file a parser can survey before its first line.
-const PREVIEW: u64 = 256 << 10;
+pub const PREVIEW: usize = 256 << 10;
 
-/// Reads a foreign file as a JSON Lines trace. Each event has its original line number in the field `line`.
-pub struct Reader<R> {
-    /// The preview, and the rest.
-    input: Chain<Cursor<Vec<u8>>, R>,
-    has_preview: bool,
-    /// `None` after the end of the input.
-    parser: Option<Box<dyn Parser>>,
+/// Reads a foreign file as a trace. Each event has its original line number in the field `line`.
+pub struct Reader {
+    parser: Box<dyn Parser>,
     output: Output,
-    line: Vec<u8>,
-    buffer: Vec<u8>,
-    consumed: usize,
+    has_preview: bool,
 }
 
-impl<R: BufRead> Reader<R> {
-    /// Starts to convert `input`. Invalid UTF-8 is replaced.
-    pub fn new(format: &Format, input: R, rules: &[Rule]) -> Self {
-        let (parser, output) = (Some((format.parser)()), Output::new(format.name, rules));
-        let input = Cursor::new(Vec::new()).chain(input);
-        Self { input, has_preview: false, parser, output, line: Vec::new(), buffer: Vec::new(), consumed: 0 }
+impl Reader {
+    /// Prepares to convert the file at `origin`.
+    pub fn new(format: &Format, origin: Origin, rules: &[Rule]) -> Self {
+        Self { parser: (format.parser)(), output: Output::new(format.name, origin, rules), has_preview: false }
     }
 
-    /// Tells the parser where the file comes from.
-    #[must_use]
-    pub fn with_origin(mut self, origin: Origin) -> Self {
-        self.output.origin = origin;
-        self
-    }
-
-    fn read_preview(&mut self) -> io::Result<()> {
-        let (preview, rest) = self.input.get_mut();
-        rest.take(PREVIEW).read_to_end(preview.get_mut())?;
-        self.output.preview = lines_of(preview.get_ref());
-        self.has_preview = true;
-        Ok(())
-    }
-
-    /// Returns the summary, which is complete once everything has been read.
-    pub fn finish(self) -> Summary {
-        self.output.into_summary()
-    }
-}
-
-impl<R: BufRead> BufRead for Reader<R> {
-    fn fill_buf(&mut self) -> io::Result<&[u8]> {
-        if !self.has_preview {
-            self.read_preview()?;
+    /// Converts `input`, which continues the file and ends with a whole line. Invalid UTF-8 is replaced. The first
+    /// [`PREVIEW`] bytes of the first input decide the conventions of the file.
+    ///
+    /// # Errors
+    /// If `input` cannot be read.
+    pub fn read(&mut self, mut input: impl BufRead) -> io::Result<()> {
+        let mut preview = Vec::new();
+        if !std::mem::replace(&mut self.has_preview, true) {
+            input.by_ref().take(PREVIEW as u64).read_to_end(&mut preview)?;
+            self.output.preview = lines_of(&preview);
         }
-        while self.consumed == self.buffer.len()
-            && let Some(parser) = &mut self.parser
-        {
-            self.line.clear();
-            let length = (&mut self.input).take(MAX_LINE as u64 + 1).read_until(b'\n', &mut self.line)?;
-            if length == 0 {
-                parser.finish(&mut self.output);
-                self.parser = None;
-            } else if length > MAX_LINE && !self.line.ends_with(b"\n") {
-                self.input.skip_until(b'\n')?;
+        let mut input = preview.as_slice().chain(input);
+        let mut line = Vec::new();
+        while let length @ 1.. = input.by_ref().take(MAX_LINE as u64 + 1).read_until(b'\n', &mut line)? {
+            if length > MAX_LINE && !line.ends_with(b"\n") {
+                input.skip_until(b'\n')?;
                 self.output.next_line();
                 self.output.skip(&format!("longer than {} MiB; skipped", MAX_LINE >> 20));
             } else {
-                let text = String::from_utf8_lossy(&self.line);
-                let text = strip_escapes(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']));
-                // A file without line feeds may end its lines with carriage returns.
-                let separator = if self.line.ends_with(b"\n") { '\n' } else { '\r' };
-                for line in text.split(separator) {
-                    self.output.next_line();
-                    parser.line(line, &mut self.output);
-                }
+                self.line(&line);
             }
-            self.buffer.clear();
-            self.consumed = 0;
-            self.output.drain(&mut self.buffer, length == 0);
+            line.clear();
         }
-        Ok(&self.buffer[self.consumed..])
+        Ok(())
     }
 
-    fn consume(&mut self, amount: usize) {
-        self.consumed = (self.consumed + amount).min(self.buffer.len());
+    fn line(&mut self, bytes: &[u8]) {
+        // The lossy conversion is several times slower, even for valid text.
+        let text = str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Into::into);
+        let text = strip_escapes(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']));
+        let mut convert = |line| {
+            self.output.next_line();
+            self.parser.line(line, &mut self.output);
+            self.output.end_line();
+        };
+        if bytes.ends_with(b"\n") {
+            convert(&text);
+        } else {
+            // A file without line feeds may end its lines with carriage returns.
+            text.split('\r').for_each(convert);
+        }
     }
-}
 
-impl<R: BufRead> Read for Reader<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let length = self.fill_buf()?.read(buffer)?;
-        self.consume(length);
-        Ok(length)
+    /// The events so far, before they were normalized.
+    #[cfg(test)]
+    pub(crate) fn written(&self) -> std::sync::Arc<std::sync::Mutex<Vec<serde_json::Value>>> {
+        self.output.written.clone()
     }
-}
 
-/// Decodes the start of a file to lines that end with line feeds, and have no colors or no-break spaces.
-pub(crate) fn lines_of(head: &[u8]) -> String {
-    let head = String::from_utf8_lossy(head).replace('\u{a0}', " ");
-    let head = strip_escapes(head.trim_start_matches('\u{feff}'));
-    if head.contains('\n') { head.into_owned() } else { head.replace('\r', "\n") }
-}
-
-/// Removes ANSI control sequences, such as colors.
-pub fn strip_escapes(text: &str) -> Cow<'_, str> {
-    let Some((plain, rest)) = text.split_once("\x1b[") else { return text.into() };
-    let mut plain = plain.to_owned();
-    for part in rest.split("\x1b[") {
-        let part = part.trim_start_matches(|c| matches!(c, '0'..='?'));
-        plain += part.strip_prefix(|c| matches!(c, '@'..='~')).unwrap_or(part);
+    /// Converts what is pending at the end of the file, and returns the trace.
+    ///
+    /// # Errors
+    /// If an event is too large for a trace.
+    pub fn finish(mut self) -> io::Result<Imported> {
+        self.parser.finish(&mut self.output);
+        self.output.finish()
     }
-    plain.into()
 }

@@ -9,6 +9,9 @@ use peerscope_format::vocabulary::Kind;
 use regex::{Regex, RegexBuilder};
 use serde_json::{Map, Value};
 
+use crate::event::Event;
+use crate::value::Value as Field;
+
 /// The fields that a rule can set on an event of any kind.
 const COMMON: &[&str] = &["peer", "term", "test", "cluster", "inc", "task", "src", "level", "topic", "restored"];
 
@@ -125,23 +128,22 @@ impl Rule {
     }
 
     /// The event that `text` stands for, if it matches.
-    pub(crate) fn apply(&self, text: &str) -> Option<Map<String, Value>> {
+    pub(crate) fn apply<'a>(&'a self, text: &'a str) -> Option<Event<'a>> {
         let captures = self.pattern.captures(text)?;
         let fields = self.kind.map_or(&[][..], Kind::fields);
-        let mut event = self.constants.clone();
+        let mut event = Event::from(self.constants.clone());
         for name in self.pattern.capture_names().flatten() {
             let Some(text) = captures.name(name).map(|group| group.as_str().trim()) else { continue };
             let value = match fields.iter().find(|field| field.name == name).map(|field| field.ty) {
                 Some(FieldType::Text) => text.into(),
-                Some(FieldType::Id) => {
-                    Some(scalar(text)).filter(|id| id.is_i64() || id.is_string()).unwrap_or(text.into())
-                }
+                Some(FieldType::Id) => Some(Field::of_printed(text)).filter(Field::is_id).unwrap_or(text.into()),
                 Some(FieldType::Ids) => {
-                    text.split([' ', ',', '[', ']']).filter(|id| !id.is_empty()).map(scalar).collect()
+                    let ids = text.split([' ', ',', '[', ']']).filter(|id| !id.is_empty());
+                    Field::List(ids.map(Field::of_printed).collect())
                 }
-                _ => scalar(text),
+                _ => Field::of_printed(text),
             };
-            event.insert(name.to_owned(), value);
+            event.set(name, value);
         }
         Some(event)
     }
@@ -182,11 +184,4 @@ fn similar_kind(name: &str) -> Option<&'static str> {
     let kinds = Kind::ALL.iter().map(|kind| kind.name()).filter(|kind| name.starts_with(&kind[..1]));
     let (edits, nearest) = kinds.map(|kind| (strsim::osa_distance(&name, kind), kind)).min()?;
     (edits <= 1 + nearest.len() / 8).then_some(nearest)
-}
-
-/// Interprets printed text as JSON if it is valid, and otherwise as a string. Unwraps Rust's `Some(..)`.
-pub(crate) fn scalar(text: &str) -> Value {
-    let text = text.strip_prefix("Some(").and_then(|inner| inner.strip_suffix(')')).unwrap_or(text);
-    // A hash such as `12e4` is not a float.
-    serde_json::from_str(text).ok().filter(|value: &Value| !value.is_f64()).unwrap_or_else(|| text.into())
 }

@@ -23,6 +23,7 @@
 mod arrange;
 mod assemble;
 mod blocks;
+mod builder;
 mod extract;
 mod header;
 mod lines;
@@ -37,5 +38,7 @@ mod time;
 mod trouble;
 mod write;
 
+#[doc(hidden)]
+pub use builder::Builder;
 pub use read::{MAX_LINE, is_trace, read};
 pub use write::LineWriter;

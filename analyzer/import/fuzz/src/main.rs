@@ -5,11 +5,10 @@
 
 #![no_main]
 
-use std::io::Read;
 use std::sync::LazyLock;
 
 use peerscope_format::json;
-use peerscope_import::{FORMATS, Format, Reader, Rule, detect};
+use peerscope_import::{FORMATS, Format, Origin, Reader, Rule, detect};
 
 /// `None` stands for the JSON Lines reader.
 static TARGET: LazyLock<Option<&Format>> = LazyLock::new(|| {
@@ -30,11 +29,12 @@ static RULES: LazyLock<[Rule; 2]> = LazyLock::new(|| {
 
 fn import(format: &Format, data: &[u8]) {
     detect(data, &*RULES);
-    let mut reader = Reader::new(format, data, &*RULES);
-    let mut output = String::new();
-    reader.read_to_string(&mut output).expect("the output is UTF-8");
-    assert_eq!(output.lines().count() as u64, reader.finish().events + 1, "a header, then one line per event");
-    drop(json::read(&mut output.as_bytes()));
+    let mut reader = Reader::new(format, Origin::default(), &*RULES);
+    reader.read(data).expect("memory can be read");
+    let image = reader.finish().expect("no event is too large").image;
+    for chunk in &image.chunks {
+        assert!(image.records(chunk).all(|record| record.is_ok()), "every event can be decoded");
+    }
 }
 
 libfuzzer_sys::fuzz_target!(init: { LazyLock::force(&TARGET); }, |data: &[u8]| match *TARGET {

@@ -3,7 +3,7 @@
 //! The details would otherwise be imported as log lines, and the stack of a recovered panic as a goroutine dump.
 
 use super::stack::{self, Code, Frame};
-use crate::prefix;
+use crate::prefix::Line;
 
 const PANIC: &str = "test panicked:";
 const TRACE: &str = "Error Trace:";
@@ -34,7 +34,7 @@ fn is_failure(message: &str) -> bool {
 }
 
 #[derive(Default)]
-pub(super) struct Assertions(Option<Report>);
+pub(crate) struct Assertions(Option<Report>);
 
 struct Report {
     /// The first line, while it may still turn out to begin another kind of message.
@@ -60,9 +60,9 @@ fn indent(line: &str) -> usize {
 }
 
 impl Assertions {
-    /// Passes on the lines that are complete after `raw`.
-    pub(super) fn line(&mut self, raw: &str, mut pass: impl FnMut(&str)) {
-        let line = prefix::strip(raw);
+    /// Passes on the lines that are complete after `whole`.
+    pub(crate) fn line(&mut self, whole: Line<'_>, mut pass: impl FnMut(Line<'_>)) {
+        let line = whole.bare;
         if let Some(report) = &mut self.0 {
             if line.trim().is_empty() || indent(line) > report.indent && report.add(line.trim()) {
                 return;
@@ -71,19 +71,19 @@ impl Assertions {
         }
         match message(line).filter(|(_, text)| text.is_empty() || text.starts_with(PANIC)) {
             Some((src, text)) => {
-                let undecided = text.is_empty().then(|| raw.to_owned());
+                let undecided = text.is_empty().then(|| whole.raw.to_owned());
                 let (indent, part) = (indent(line), Part::Text);
                 self.0 = Some(Report { undecided, indent, src: src.into(), text: text.into(), part });
             }
-            None => pass(raw),
+            None => pass(whole),
         }
     }
 
     /// Passes on the message that is still open.
-    pub(super) fn finish(&mut self, mut pass: impl FnMut(&str)) {
+    pub(crate) fn finish(&mut self, mut pass: impl FnMut(Line<'_>)) {
         match self.0.take() {
-            Some(Report { undecided: Some(line), .. }) => pass(&line),
-            Some(Report { src, text, .. }) => pass(&format!("    {src}: {}", text.trim_start())),
+            Some(Report { undecided: Some(line), .. }) => pass(Line::new(&line)),
+            Some(Report { src, text, .. }) => pass(Line::new(&format!("    {src}: {}", text.trim_start()))),
             None => {}
         }
     }

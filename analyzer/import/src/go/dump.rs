@@ -96,7 +96,7 @@ impl Goroutine {
     }
 }
 
-pub(super) fn is_header(line: &str) -> bool {
+pub(crate) fn is_header(line: &str) -> bool {
     Goroutine::parse(line).is_some() || profile::header(line).is_some()
 }
 
@@ -113,13 +113,13 @@ struct Dump {
 }
 
 #[derive(Default)]
-pub(super) struct Dumps {
+pub(crate) struct Dumps {
     dump: Dump,
     /// The current goroutine and its first line.
     goroutine: Option<(Goroutine, u64)>,
     call: String,
     /// A dump has been reported as the failure of the test or the run.
-    pub(super) has_failed: bool,
+    pub(crate) has_failed: bool,
 }
 
 impl Dumps {

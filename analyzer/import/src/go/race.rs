@@ -14,7 +14,7 @@ pub const RACE_TOPIC: &str = "go-race";
 /// The accesses come first, so the rest of a longer report is not needed.
 const MAX_REPORT: usize = 1 << 20;
 
-pub(super) fn is_header(line: &str) -> bool {
+pub(crate) fn is_header(line: &str) -> bool {
     line.trim() == "WARNING: DATA RACE"
 }
 

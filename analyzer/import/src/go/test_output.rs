@@ -33,7 +33,7 @@ impl Record {
     }
 
     /// Whether it says what its action is about. An action alone does not show that a file comes from Go.
-    pub(super) fn has_subject(&self) -> bool {
+    pub(crate) fn has_subject(&self) -> bool {
         ["Package", "ImportPath", "Test", "Output", "Elapsed"].iter().any(|key| self.0.get(key).is_some())
     }
 }
@@ -143,7 +143,7 @@ pub fn mentions_unmatched_filter(line: &str) -> bool {
 }
 
 /// Like [`PackageResult::is_build_failure`], for a line of a log that may have lost its tabs.
-pub(super) fn resembles_build_failure(line: &str) -> bool {
+pub(crate) fn resembles_build_failure(line: &str) -> bool {
     line.starts_with("FAIL") && line.ends_with(" failed]")
 }
 

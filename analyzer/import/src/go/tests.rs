@@ -4,6 +4,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
+use crate::formats::{DUMP, RACE, TEST_JSON};
 use crate::test_support::import;
 
 const RACE_REPORT: &str =

@@ -4,12 +4,12 @@
 
 use std::collections::HashMap;
 
-/// A longer log is merged only up to here.
-const MAX_BYTES: usize = 256 << 20;
+use super::waiting::{Store, Stored};
+use crate::event::Event;
 
 /// An event that waits for its place.
 pub(super) struct Waiting {
-    pub(super) json: Vec<u8>,
+    pub(super) stored: Stored,
     /// `None` before the first timestamp of its writer.
     pub(super) time: Option<u64>,
     pub(super) of_day: Option<u64>,
@@ -19,7 +19,7 @@ pub(super) struct Waiting {
 #[derive(Default)]
 pub(super) struct Merge {
     events: Vec<Waiting>,
-    bytes: usize,
+    store: Store,
     writers: HashMap<String, usize>,
     /// The writer of the following events, and its time.
     writer: usize,
@@ -36,17 +36,12 @@ impl Merge {
         self.time = time;
     }
 
-    pub(super) fn push(&mut self, json: Vec<u8>, of_day: Option<u64>) {
-        self.bytes += json.len();
-        self.events.push(Waiting { json, time: self.time, of_day, writer: self.writer });
-    }
-
-    pub(super) fn is_full(&self) -> bool {
-        self.bytes > MAX_BYTES
+    pub(super) fn push(&mut self, event: &Event<'_>, of_day: Option<u64>) {
+        self.events.push(Waiting { stored: self.store.push(event), time: self.time, of_day, writer: self.writer });
     }
 
     /// The events by time. Those of one writer keep their order.
-    pub(super) fn into_sorted(mut self) -> Vec<Waiting> {
+    pub(super) fn into_sorted(mut self) -> (Vec<Waiting>, Store) {
         let writers = self.writers.len().max(1);
         // What a writer prints before its first timestamp goes right before that.
         let mut next = vec![None; writers];
@@ -63,6 +58,6 @@ impl Merge {
             previous = event.time;
         }
         self.events.sort_by_key(|event| event.time);
-        self.events
+        (self.events, self.store)
     }
 }

@@ -5,13 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
-
-use super::fields::{self, text};
+use super::meanings::{self, value_of as value};
 use super::usage::Usage;
-use super::{Record, guess, word};
+use crate::guess;
+use crate::key::{Key, Keys, Meaning};
 use crate::origin::Origin;
-use crate::prefix::Writers;
+use crate::record::Record;
+use crate::share::{is_most, is_nearly_all};
+use crate::text::word;
+use crate::value::Value;
+use crate::writers::Writers;
 
 /// How likely a field is to name the peer that logs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -24,33 +27,23 @@ enum Trust {
     Doubtful,
 }
 
-struct Key {
-    trust: Trust,
-    name: &'static str,
-    /// Whether it names the peer of an event, such as a role change, even if it is rare.
-    makes_events: bool,
+fn trust(key: Key) -> Trust {
+    match key.name() {
+        "me" | "self" | "localid" => Trust::Certain,
+        "nodeid" | "node" | "raftid" | "serverid" | "replicaid" => Trust::Likely,
+        _ => Trust::Doubtful,
+    }
 }
 
-const fn key(name: &'static str, trust: Trust, makes_events: bool) -> Key {
-    Key { trust, name, makes_events }
+/// Whether `key` names the peer of an event, such as a role change, even if it is rare.
+fn makes_events(key: Key) -> bool {
+    matches!(key.name(), "me" | "nodeid" | "node" | "raftid" | "serverid" | "peer" | "peerid")
 }
 
-/// The first that a line has is its peer. `peer` comes late because next to `node` it means the remote one.
-const KEYS: &[Key] = &[
-    key("me", Trust::Certain, true),
-    key("self", Trust::Certain, false),
-    key("localid", Trust::Certain, false),
-    key("nodeid", Trust::Likely, true),
-    key("node", Trust::Likely, true),
-    key("raftid", Trust::Likely, true),
-    key("serverid", Trust::Likely, true),
-    key("replicaid", Trust::Likely, false),
-    key("server", Trust::Doubtful, false),
-    key("replica", Trust::Doubtful, false),
-    key("peer", Trust::Doubtful, true),
-    key("peerid", Trust::Doubtful, true),
-    key("id", Trust::Doubtful, false),
-];
+/// The keys of a line that may name its peer, the best first.
+fn keys_of(record: &Record<'_>) -> impl Iterator<Item = Key> + use<> {
+    record.context.keys().with(record.fields.keys()).of(Meaning::Peer)
+}
 
 /// A doubtful name with more values than this counts requests or rounds.
 const MAX_PEERS: usize = 32;
@@ -59,6 +52,15 @@ const MAX_SMALL_ID: u64 = 99;
 
 /// How many lines have each value of a key.
 type Counts = BTreeMap<String, usize>;
+
+/// The counts of all keys.
+struct Values(Vec<Counts>);
+
+impl Values {
+    fn of(&self, key: Key) -> &Counts {
+        &self.0[usize::from(key.rank)]
+    }
+}
 
 /// What the peer of a line was guessed from.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -70,8 +72,8 @@ pub(super) enum Basis {
 }
 
 /// The peer that wrote a line.
-pub(super) struct Author {
-    pub(super) peer: Value,
+pub(super) struct Author<'a> {
+    pub(super) peer: Value<'a>,
     pub(super) group: Option<u64>,
     pub(super) basis: Basis,
 }
@@ -80,16 +82,16 @@ pub(super) struct Author {
 #[derive(Default)]
 pub(super) struct Authors {
     /// The peer of all lines.
-    file: Option<Value>,
+    file: Option<Value<'static>>,
     /// Whether the containers, units or pods in the prefixes are peers, and whether they overrule a line's fields.
     are_writers_peers: bool,
     prefers_writers: bool,
     /// The peers that the fields of each writer name.
-    ids_of_writers: BTreeMap<String, Vec<Value>>,
+    ids_of_writers: BTreeMap<String, Vec<Value<'static>>>,
     /// The keys that name the author of a line.
-    own_keys: BTreeSet<&'static str>,
+    own_keys: Keys,
     /// The keys that are known to name another peer.
-    remote_keys: BTreeSet<&'static str>,
+    remote_keys: Keys,
     texts: Texts,
     pub(super) usage: Usage,
 }
@@ -108,14 +110,6 @@ struct Texts {
     has_several_authors: bool,
 }
 
-pub(super) fn is_most(part: usize, whole: usize) -> bool {
-    part > 0 && 2 * part >= whole
-}
-
-pub(super) fn is_nearly_all(part: usize, whole: usize) -> bool {
-    part > 0 && 5 * part >= 4 * whole
-}
-
 fn tally<T: Ord>(items: impl Iterator<Item = T>) -> BTreeMap<T, usize> {
     let mut counts = BTreeMap::new();
     for item in items {
@@ -124,35 +118,25 @@ fn tally<T: Ord>(items: impl Iterator<Item = T>) -> BTreeMap<T, usize> {
     counts
 }
 
-/// The value of `key` in the spans of a line, or else in its own fields.
-fn value<'a>(record: &'a Record<'_>, key: &Key) -> Option<&'a Value> {
-    fields::find(&record.context, &[key.name]).or_else(|| fields::find(&record.fields, &[key.name]))
-}
-
 /// Whether the line itself shows that `key` names its author, however few other lines have that key.
-fn is_vouched_for(key: &Key, record: &Record<'_>) -> bool {
-    let is_in_span = fields::find(&record.context, &[key.name]).is_some();
+fn is_vouched_for(key: Key, record: &Record<'_>) -> bool {
+    let is_in_span = record.context.id_of(key).is_some();
     // A line with a topic or a kind of event was written for Peerscope, where `peer` is the author.
-    let is_for_peerscope = record.fields.contains_key("topic") || fields::kind(record).is_some();
+    let is_for_peerscope = record.fields.contains("topic") || meanings::kind(record).is_some();
     is_in_span || is_for_peerscope
 }
 
 /// Whether `key` may name the author in the file of one peer. Otherwise it names those that the peer talks to.
-fn may_name_author(key: &Key, values: &Counts, lines: usize, origin: &Origin) -> bool {
+fn may_name_author(key: Key, values: &Counts, lines: usize, origin: &Origin) -> bool {
     let spells_file = values.keys().all(|id| origin.is_spelled_by(id));
     let with_same_value = if values.len() == 1 { values.values().sum() } else { 0 };
-    match key.trust {
+    match trust(key) {
         Trust::Certain => true,
         Trust::Likely => !origin.is_node() || spells_file || is_nearly_all(with_same_value, lines),
-        Trust::Doubtful if origin.is_node() => key.makes_events && spells_file,
+        Trust::Doubtful if origin.is_node() => makes_events(key) && spells_file,
         // The same `peer` on every line is bound to the logger.
-        Trust::Doubtful => key.makes_events && with_same_value == lines,
+        Trust::Doubtful => makes_events(key) && with_same_value == lines,
     }
-}
-
-/// Whether a field of this name may name a peer.
-pub(super) fn is_key(name: &str) -> bool {
-    KEYS.iter().any(|key| fields::is_named(name, key.name))
 }
 
 /// Whether the values of a doubtful key look like those of peers, which log more than once or have small numbers.
@@ -166,17 +150,13 @@ fn are_peers(values: &Counts) -> bool {
 
 /// Whether a line has a field that could name the peer of an event.
 pub(super) fn has_key(record: &Record<'_>) -> bool {
-    KEYS.iter().any(|key| key.makes_events && value(record, key).is_some())
+    keys_of(record).any(|key| makes_events(key) && value(record, key).is_some())
 }
 
 /// Whether a line has a field for its peer that is neither a string nor a number.
 pub(super) fn has_invalid_key(record: &Record<'_>) -> bool {
-    let is_key = |name: &str| KEYS.iter().any(|key| key.makes_events && fields::is_named(name, key.name));
-    record
-        .fields
-        .iter()
-        .chain(&record.context)
-        .any(|(name, value)| is_key(name) && !value.is_string() && !value.is_number())
+    let values = |key| record.fields.values_of(key).chain(record.context.values_of(key));
+    keys_of(record).filter(|key| makes_events(*key)).flat_map(values).any(|value| !value.is_id())
 }
 
 impl Authors {
@@ -185,15 +165,14 @@ impl Authors {
         let mut authors = Self { texts: Texts::new(records, has_tests), ..Self::default() };
 
         let leveled: Vec<&Record<'_>> = records.iter().filter(|record| record.level.is_some()).collect();
-        let mut values = BTreeMap::new();
-        for key in KEYS {
-            values.insert(key.name, tally(leveled.iter().filter_map(|record| value(record, key)).map(text)));
-        }
+        let counts =
+            |key| tally(leveled.iter().filter_map(|record| value(record, key)).map(|id| id.text().into_owned()));
+        let values = Values(Meaning::Peer.keys().map(counts).collect());
         authors.survey_keys(&leveled, &values);
         // A few lines with a field do not overrule the way in which most lines name their peers.
         let with_field = records.iter().filter(|record| authors.by_field(record).is_some()).count();
         if authors.texts.has_several_authors && !is_most(with_field, records.len()) {
-            authors.own_keys.clear();
+            authors.own_keys = Keys::default();
         }
         authors.usage = Usage::new(&leveled, records, !authors.texts.are_anonymous);
         authors.survey_writers(records, writers, has_tests);
@@ -208,94 +187,98 @@ impl Authors {
         let are_in_one_process = !writers.are_several() && (has_tests || self.texts.has_several_authors);
         let are_topics = writers.may_be_topics() && self.texts.has_several_authors;
         self.are_writers_peers = !are_in_one_process && !are_topics;
-        self.prefers_writers = self.are_writers_peers && writers.are_several() && self.own_keys.is_empty();
+        self.prefers_writers = self.are_writers_peers && writers.are_several() && !self.own_keys.has(Meaning::Peer);
         for record in records {
             let (Some(writer), Some(id)) = (&record.writer, self.by_field(record)) else { continue };
-            let ids = self.ids_of_writers.entry(writer.clone()).or_default();
+            let ids = self.ids_of_writers.entry(writer.to_string()).or_default();
             // Two are enough to know that it is not one.
-            if ids.len() < 2 && !ids.contains(id) {
-                ids.push(id.clone());
+            if ids.len() < 2 && !ids.iter().any(|known| known == id) {
+                ids.push(id.clone().into_owned());
             }
         }
     }
 
-    fn survey_keys(&mut self, records: &[&Record<'_>], values: &BTreeMap<&str, Counts>) {
-        let has_likely_key =
-            |record: &Record<'_>| KEYS.iter().any(|key| key.trust != Trust::Doubtful && value(record, key).is_some());
+    fn survey_keys(&mut self, records: &[&Record<'_>], values: &Values) {
+        let has_likely_key = |record: &Record<'_>| {
+            keys_of(record).any(|key| trust(key) != Trust::Doubtful && value(record, key).is_some())
+        };
         let with_likely_key = records.iter().filter(|record| has_likely_key(record)).count();
-        for key in KEYS {
-            let values = &values[key.name];
-            let is_own = match key.trust {
+        for key in Meaning::Peer.keys() {
+            let values = values.of(key);
+            let is_own = match trust(key) {
                 Trust::Certain => true,
                 Trust::Likely => is_most(with_likely_key, records.len()),
                 Trust::Doubtful => {
                     let with_key: usize = values.values().sum();
                     // `peer` on every line is documented to name the author, whatever its values are.
-                    let is_documented = key.makes_events && with_key == records.len() && values.len() <= MAX_PEERS;
+                    let is_documented = makes_events(key) && with_key == records.len() && values.len() <= MAX_PEERS;
                     is_documented || is_nearly_all(with_key, records.len()) && are_peers(values)
                 }
             };
             if is_own && !values.is_empty() {
-                self.own_keys.insert(key.name);
+                self.own_keys.insert(key);
             }
         }
         // Where two keys of a line differ, the later one names another peer.
-        let mut ranked: Vec<&Key> =
-            KEYS.iter().filter(|key| key.makes_events || self.own_keys.contains(key.name)).collect();
-        ranked.sort_by_key(|key| key.trust == Trust::Doubtful && !self.own_keys.contains(key.name));
+        let is_own = |key: Key| self.own_keys.contains(key);
+        let mut ranked = Vec::from_iter(Meaning::Peer.keys().filter(|key| makes_events(*key) || is_own(*key)));
+        ranked.sort_by_key(|key| trust(*key) == Trust::Doubtful && !is_own(*key));
         for record in records {
-            let mut found = ranked.iter().filter_map(|key| Some((key.name, value(record, key)?)));
+            let mut found = ranked.iter().filter_map(|key| Some((*key, value(record, *key)?)));
             let Some((_, author)) = found.next() else { continue };
-            self.remote_keys.extend(found.filter(|(_, other)| *other != author).map(|(name, _)| name));
+            found.filter(|(_, other)| *other != author).for_each(|(key, _)| self.remote_keys.insert(key));
         }
-        self.own_keys.retain(|name| !self.remote_keys.contains(name));
+        self.own_keys = self.own_keys.of(Meaning::Peer).filter(|key| !self.remote_keys.contains(*key)).collect();
     }
 
     /// Decides whether one peer wrote the whole file, of which `lines` were searched for `values`.
-    fn survey_file(&mut self, origin: &Origin, values: &BTreeMap<&str, Counts>, lines: usize) {
+    fn survey_file(&mut self, origin: &Origin, values: &Values, lines: usize) {
         let Some(mut peer) = origin.peer() else { return };
-        let (local, remote): (Vec<&Key>, Vec<&Key>) =
-            KEYS.iter().partition(|key| may_name_author(key, &values[key.name], lines, origin));
-        let own_key = local.iter().find(|key| self.own_keys.contains(key.name));
+        let (local, remote): (Vec<Key>, Vec<Key>) =
+            Meaning::Peer.keys().partition(|key| may_name_author(*key, values.of(*key), lines, origin));
+        let own_key = local.iter().find(|key| self.own_keys.contains(**key));
         if let Some(key) = own_key {
-            let [(id, _)] = Vec::from_iter(&values[key.name])[..] else { return };
+            let [(id, _)] = Vec::from_iter(values.of(*key))[..] else { return };
             // Events use the field, so the other lines must call the peer the same.
-            peer = crate::rules::scalar(id);
+            peer = Value::of_printed(id);
         } else if self.texts.has_several_authors && !origin.is_node() {
             return;
         } else if origin.has_own_number() {
             // A field that only some lines have may still spell the node's name, as `node1` in `node1.log`.
-            let mut names =
-                KEYS.iter().filter(|key| key.trust != Trust::Doubtful).flat_map(|key| values[key.name].keys());
-            if let Some(name) = names.find(|name| origin.is_spelled_by(name)) {
-                peer = crate::rules::scalar(name);
+            let trusted = Meaning::Peer.keys().filter(|key| trust(*key) != Trust::Doubtful);
+            if let Some(name) = trusted.flat_map(|key| values.of(key).keys()).find(|name| origin.is_spelled_by(name)) {
+                peer = Value::of_printed(name);
             }
         }
         // The file's name confirms a key that is too rare to be trusted by itself.
-        let is_confirmed = |key: &&&Key| origin.is_node() && key.makes_events && !values[key.name].is_empty();
-        self.own_keys.extend(local.iter().filter(is_confirmed).map(|key| key.name));
-        self.remote_keys.extend(remote.iter().map(|key| key.name));
-        self.file = Some(peer);
+        let is_confirmed = |key: &Key| origin.is_node() && makes_events(*key) && !values.of(*key).is_empty();
+        self.own_keys = self.own_keys.with(local.into_iter().filter(is_confirmed).collect());
+        self.remote_keys = self.remote_keys.with(remote.into_iter().collect());
+        self.file = Some(peer.into_owned());
+    }
+
+    /// The peer of all lines, if the file is that of one.
+    pub(super) fn of_file(&self) -> Option<&Value<'static>> {
+        self.file.as_ref()
     }
 
     /// The peer that a line's fields name. Unlike a guess, it may be the peer of an event.
-    pub(super) fn named<'a>(&self, record: &'a Record<'_>) -> Option<&'a Value> {
-        let usable = || KEYS.iter().filter(|key| !self.remote_keys.contains(key.name));
+    pub(super) fn named<'a>(&self, record: &'a Record<'_>) -> Option<&'a Value<'a>> {
         // A key such as `server` is only a guess, even if every line has it.
-        let is_own = |key: &&Key| key.makes_events && self.own_keys.contains(key.name);
-        let own = usable().filter(is_own).find_map(|key| value(record, key));
-        let is_reliable =
-            |key: &&Key| key.makes_events && (key.trust != Trust::Doubtful || is_vouched_for(key, record));
+        let keys = || keys_of(record).filter(|key| makes_events(*key));
+        let usable = || keys().filter(|key| !self.remote_keys.contains(*key));
+        let own = usable().filter(|key| self.own_keys.contains(*key)).find_map(|key| value(record, key));
+        let is_reliable = |key: &Key| trust(*key) != Trust::Doubtful || is_vouched_for(*key, record);
         let rare = || usable().filter(is_reliable).find_map(|key| value(record, key));
         // In `node1.log`, `node=1` is the author even if other lines use `node` for the remote one.
-        let likely = KEYS.iter().filter(|key| key.makes_events && key.trust == Trust::Likely);
+        let likely = keys().filter(|key| trust(*key) == Trust::Likely);
         let file = || likely.filter_map(|key| value(record, key)).find(|&peer| self.file.as_ref() == Some(peer));
         own.or_else(rare).or_else(file)
     }
 
     /// The peer that wrote a line, if the conventions of the file show it.
-    pub(super) fn of(&self, record: &Record<'_>) -> Option<Author> {
-        let author = |peer: Value, basis| Some(Author { peer, group: None, basis });
+    pub(super) fn of<'a>(&self, record: &'a Record<'_>) -> Option<Author<'a>> {
+        let author = |peer: Value<'a>, basis| Some(Author { peer, group: None, basis });
         if let Some(peer) = &self.file {
             return author(peer.clone(), Basis::File);
         }
@@ -303,30 +286,30 @@ impl Authors {
             return author(record.writer.as_deref()?.into(), Basis::Prefix);
         }
         if let Some(peer) = self.by_field(record) {
-            return author(peer.clone(), Basis::Field);
+            return author(peer.lent(), Basis::Field);
         }
-        if let Some(writer) = &record.writer
+        if let Some(writer) = record.writer.as_deref()
             && self.are_writers_peers
         {
             // The other lines of a container must call its peer as its fields do.
             return match self.ids_of_writers.get(writer).map(Vec::as_slice) {
-                None => author(writer.as_str().into(), Basis::Prefix),
+                None => author(writer.into(), Basis::Prefix),
                 Some([id]) => author(id.clone(), Basis::Prefix),
                 Some(_) => None,
             };
         }
-        if !self.own_keys.is_empty() {
+        if self.own_keys.has(Meaning::Peer) {
             return None;
         }
         self.texts.author(record)
     }
 
-    fn by_field<'a>(&self, record: &'a Record<'_>) -> Option<&'a Value> {
-        let names_author = |key: &&Key| {
-            let is_own = self.own_keys.contains(key.name) || key.trust == Trust::Certain;
-            !self.remote_keys.contains(key.name) && (is_own || key.makes_events && is_vouched_for(key, record))
+    fn by_field<'a>(&self, record: &'a Record<'_>) -> Option<&'a Value<'a>> {
+        let names_author = |key: &Key| {
+            let is_own = self.own_keys.contains(*key) || trust(*key) == Trust::Certain;
+            !self.remote_keys.contains(*key) && (is_own || makes_events(*key) && is_vouched_for(*key, record))
         };
-        KEYS.iter().filter(names_author).find_map(|key| value(record, key))
+        keys_of(record).filter(names_author).find_map(|key| value(record, key))
     }
 }
 
@@ -336,12 +319,12 @@ fn prose<'a>(record: &'a Record<'_>) -> &'a str {
     if is_list_item || record.src.as_deref().is_some_and(guess::is_test_code) {
         return "";
     }
-    let message = &record.message[..record.prose_end.unwrap_or(record.message.len())];
+    let message = record.prose();
     let message = if record.is_after_thread { word(message).1 } else { message };
-    if record.fields.is_empty() {
+    if record.fields.is_empty() || !message.contains('=') {
         return message;
     }
-    let is_field = |word: &&str| word.split_once('=').is_some_and(|(name, _)| record.fields.contains_key(name));
+    let is_field = |word: &&str| word.split_once('=').is_some_and(|(name, _)| record.fields.contains(name));
     let words = message.split_inclusive(' ').take_while(|word| !is_field(word));
     &message[..words.map(str::len).sum()]
 }
@@ -386,7 +369,7 @@ impl Texts {
         }
     }
 
-    fn author(&self, record: &Record<'_>) -> Option<Author> {
+    fn author(&self, record: &Record<'_>) -> Option<Author<'static>> {
         if self.are_anonymous {
             let subject = subject(record).filter(|subject| guess::OWN_LABELS.contains(&subject.label))?;
             return Some(Author { peer: subject.id.into(), group: subject.group, basis: Basis::Text });
@@ -395,7 +378,7 @@ impl Texts {
         let has_label = |subject: &guess::Subject<'_>| {
             self.label.as_ref().is_none_or(|label| label.eq_ignore_ascii_case(subject.label))
         };
-        let number = guess::leading_number(prose(record)).filter(|_| self.has_leading_numbers);
+        let number = if self.has_leading_numbers { guess::leading_number(prose(record)) } else { None };
         match subject(record) {
             Some(subject) if number.is_none() || !self.prefers_leading_numbers => {
                 let is_author = subject.id <= max_id && has_label(&subject);

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
-use super::{Fields, Record, location, set_default, word};
+use crate::event::Event;
+use crate::record::Record;
+use crate::text::{location, word};
+use crate::value::Value;
 
 /// What a continued line takes from the event of its record.
 const INHERITED: [&str; 5] = ["peer", "cluster", "inc", "level", "topic"];
@@ -20,23 +21,24 @@ const TRACE_LINES: [&str; 6] = [
 ];
 
 /// The first line of a record.
+#[derive(Default)]
 pub(crate) struct First {
     indent: usize,
-    inherited: [Option<Value>; INHERITED.len()],
+    inherited: [Option<Value<'static>>; INHERITED.len()],
     pub(crate) has_time: bool,
 }
 
 impl First {
-    pub(crate) fn pass_on(&self, event: &mut Fields) {
+    pub(crate) fn pass_on(&self, event: &mut Event<'_>) {
         for (name, value) in std::iter::zip(INHERITED, &self.inherited) {
-            set_default(event, name, value.clone());
+            event.set_default(name, value.clone());
         }
     }
 }
 
 /// The latest record of each writer.
 #[derive(Default)]
-pub(crate) struct Records(BTreeMap<Option<String>, First>);
+pub(crate) struct Records(BTreeMap<String, First>);
 
 impl Records {
     /// The record that `line` continues.
@@ -45,26 +47,27 @@ impl Records {
         if line.has_header || location(word(&line.message).0).is_some() {
             return None;
         }
-        let first = self.0.get(&line.writer)?;
+        let first = self.0.get(line.writer.as_deref().unwrap_or_default())?;
         let is_closing = line.message.chars().all(|c| ")]},;".contains(c));
         (line.indent.len() > first.indent || is_closing || is_in_trace(&line.message)).then_some(first)
     }
 
     /// Begins a record with `line`, which has become `event`.
-    pub(crate) fn begin(&mut self, line: &Record<'_>, event: &Fields) {
-        self.begin_with(line, INHERITED.map(|name| event.get(name).cloned()));
-    }
-
-    /// The same for a line whose events have this peer, cluster and incarnation.
-    pub(crate) fn begin_of_peer(&mut self, line: &Record<'_>, [peer, cluster, incarnation]: [Option<Value>; 3]) {
-        let level = line.level.map(Value::from);
-        let topic = line.own_topic().map(Value::from);
-        self.begin_with(line, [peer, cluster, incarnation, level, topic]);
-    }
-
-    fn begin_with(&mut self, line: &Record<'_>, inherited: [Option<Value>; INHERITED.len()]) {
-        let first = First { indent: line.indent.len(), inherited, has_time: line.time.is_some() };
-        self.0.insert(line.writer.clone(), first);
+    pub(crate) fn begin(&mut self, line: &Record<'_>, event: &Event<'_>) {
+        let writer = line.writer.as_deref().unwrap_or_default();
+        let first = match self.0.get_mut(writer) {
+            Some(first) => first,
+            None => self.0.entry(writer.to_owned()).or_default(),
+        };
+        first.indent = line.indent.len();
+        first.has_time = line.time.is_some();
+        for (name, inherited) in std::iter::zip(INHERITED, &mut first.inherited) {
+            let value = event.get(name);
+            // Most are those of the line before, and need no new copy.
+            if value != inherited.as_ref() {
+                *inherited = value.map(|value| value.clone().into_owned());
+            }
+        }
     }
 
     /// Ends all records, as a line of the test runner does.

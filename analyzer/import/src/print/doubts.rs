@@ -2,33 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{Fields, Record, fields};
-
-/// A field of an imported event that the log does not state for certain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Guess {
-    /// The term may be that of a message.
-    Term,
-    /// Another test may have printed the line. On a `process.end`, this applies to all lines that have no test.
-    Test,
-}
-
-impl Guess {
-    /// The field of an event that has the [name](Guess::name) of its guess.
-    pub const FIELD: &str = "guessed";
-
-    /// The name of the field that is guessed.
-    pub fn name(self) -> &'static str {
-        match self {
-            Guess::Term => "term",
-            Guess::Test => "test",
-        }
-    }
-
-    pub(super) fn mark(self, event: &mut Fields) {
-        event.insert(Guess::FIELD.into(), self.name().into());
-    }
-}
+use super::meanings::has_any;
+use crate::fields::role_named;
+use crate::key::Meaning;
+use crate::record::{Record, SECOND_TERM};
 
 /// The words of a message that announces a new role or a vote, separated by spaces.
 const ANNOUNCING: &str = "became become becomes becoming changed converted converting elected election granted granting \
@@ -39,12 +16,13 @@ const ANNOUNCING: &str = "became become becomes becoming changed converted conve
 /// one that shows the `term` of a request.
 pub(super) fn has_own_term(record: &Record<'_>) -> bool {
     // The logger has added a second, different term.
-    if record.fields.contains_key("term_2") {
+    if record.fields.contains(SECOND_TERM) {
         return false;
     }
-    let is_explicit = fields::find(&record.fields, &["currentterm", "newrole", "newstate"]).is_some();
+    let is_explicit =
+        has_any(record, Meaning::Term, &["currentterm"]) || has_any(record, Meaning::Role, &["newrole", "newstate"]);
     let prose = record.prose().trim().to_lowercase();
-    let is_bare = prose.is_empty() || prose == "vote" || fields::is_role(&prose);
+    let is_bare = prose.is_empty() || prose == "vote" || role_named(&prose).is_some();
     let mut words = prose.split(|c: char| !c.is_alphabetic());
     is_explicit || is_bare || words.any(|word| ANNOUNCING.split(' ').any(|known| known == word))
 }

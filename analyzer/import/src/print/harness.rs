@@ -8,9 +8,9 @@ use std::collections::{HashMap, HashSet};
 use serde_json::{Value, json};
 
 use super::doubts::ParallelTests;
-use super::{location, word};
 use crate::go::assertions;
 use crate::output::Output;
+use crate::text::{location, word};
 
 /// Longer names are not those of tests. Every event repeats the name of its test.
 pub(super) const MAX_NAME: usize = 300;
@@ -36,6 +36,9 @@ enum Marker<'a> {
 
 fn marker(line: &str) -> Option<Marker<'_>> {
     let (first, rest) = word(line);
+    if !matches!(first, "===" | "---" | "..." | "Test" | "Test:" | "ok" | "FAIL") {
+        return None;
+    }
     let (second, rest) = word(rest);
     let (third, rest) = word(rest);
     Some(match (first, second, third) {

@@ -1,7 +1,8 @@
 //! Applies the user's rules to the lines of a log, and reports how many lines each one matched.
 
-use super::Fields;
+use crate::event::Event;
 use crate::output::Output;
+use crate::rules::Rule;
 
 /// How many lines each rule matched.
 #[derive(Default)]
@@ -9,10 +10,10 @@ pub(crate) struct Matches(Vec<u64>);
 
 impl Matches {
     /// The events that the rules derive from a line. Each rule uses the first of its `texts` that matches.
-    pub(crate) fn apply(&mut self, texts: &[&str], out: &Output) -> Vec<Fields> {
+    pub(crate) fn apply<'a>(&mut self, texts: &[&'a str], rules: &'a [Rule]) -> Vec<Event<'a>> {
         let mut events = Vec::new();
-        self.0.resize(out.rules.len(), 0);
-        for (rule, count) in out.rules.iter().zip(&mut self.0) {
+        self.0.resize(rules.len(), 0);
+        for (rule, count) in rules.iter().zip(&mut self.0) {
             if let Some(event) = texts.iter().find_map(|text| rule.apply(text)) {
                 *count += 1;
                 events.push(event);

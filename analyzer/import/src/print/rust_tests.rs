@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 
 use self::marker::{Marker, Status};
 use super::harness::Runs;
-use super::location;
 use crate::output::Output;
+use crate::text::location;
 
 /// A longer panic message is truncated.
 const MAX_MESSAGE: usize = 600;
@@ -289,7 +289,11 @@ pub fn parse_panic(line: &str) -> Option<(&str, Option<String>, &str)> {
         Some(rest) => rest.rsplit_once("', ").unwrap_or((rest, "")),
         None => ("", rest),
     };
-    Some((thread, place.trim_end_matches(':').rsplit_once(':').and_then(|(src, _)| location(src)), message))
+    Some((
+        thread,
+        place.trim_end_matches(':').rsplit_once(':').and_then(|(src, _)| location(src)).map(str::to_owned),
+        message,
+    ))
 }
 
 /// Parses the other ways in which a test fails.

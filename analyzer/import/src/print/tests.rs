@@ -1,13 +1,14 @@
 //! Tests of the importers for plain-text logs, and of the user-defined rules that map log lines to events.
 
 mod authors;
+mod choices;
 mod servers;
 mod structured;
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
-use super::FORMAT;
+use crate::formats::PLAIN as FORMAT;
 use crate::rules::{Rule, RuleBudget, RuleError};
 use crate::test_support::{import, import_with};
 use crate::{MAX_LINE, detect, time};

@@ -1,7 +1,9 @@
 //! Counts the lines of a log that have no peer, no time, or fields that were not read, and keeps one of each to show.
 
-use super::{Record, trailing};
 use crate::output::Output;
+use crate::record::Record;
+use crate::syntax::trailing;
+use crate::text::has_byte;
 
 /// How many characters of a line are shown.
 const MAX_SHOWN: usize = 50;
@@ -27,13 +29,13 @@ impl Count {
 }
 
 fn has_unread_fields(record: &Record<'_>) -> bool {
-    let has_more_pairs = record.message.matches('=').count() > record.fields.len();
+    let has_more_pairs = has_byte(record.prose(), b'=');
     // The text of spans precedes the message, and has been read.
     if !has_more_pairs || !record.context.is_empty() {
         return false;
     }
     // Without a level, one pair such as `term=2` is just how a message is worded.
-    let resembles_fields = record.level.is_some() || trailing::fields(&record.message).len() > 1;
+    let resembles_fields = record.level.is_some() || trailing::split(&record.message).1.len() > 1;
     resembles_fields && trailing::has_unread_pair(record.prose(), &record.fields)
 }
 

@@ -5,7 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use super::{DAY, Stamp, is_date};
+use super::parts::{DAY, is_date};
+use super::stamp::{QUARTER, Stamp};
 
 /// Threads take the time before they print, so lines can be out of order by up to this many nanoseconds.
 const JITTER: u64 = 2_000_000_000;
@@ -30,6 +31,17 @@ pub(crate) struct Clock {
     /// It decides whether times count from the Unix epoch.
     first: Option<Reading>,
     writers: BTreeMap<String, Writer>,
+    pub(crate) usual_zone: UsualZone,
+}
+
+/// The zone that most dates of a file have.
+#[derive(Clone, Copy, Default)]
+pub(crate) enum UsualZone {
+    #[default]
+    Unknown,
+    Unstated,
+    /// In nanoseconds.
+    East(i64),
 }
 
 /// The time of a line.
@@ -60,7 +72,7 @@ impl Clock {
         let have_days = stamp.day.is_some() && last.stamp.day.is_some();
         let are_both_undated = !is_date(stamp.nanos) && !is_date(last.stamp.nanos);
         let advance = if is_dated && is_date(stamp.nanos) {
-            Advance::to(stamp.nanos, own_last)
+            Advance::to(in_usual_zone(stamp, self.usual_zone, own_last), own_last)
         } else if !is_dated && are_both_undated && !have_days {
             own_last.map_or(Advance::to(stamp.nanos, None), |last| without_date(last, stamp))
         } else {
@@ -80,6 +92,20 @@ impl Advance {
     fn to(time: u64, last: Option<Reading>) -> Self {
         Self { time, is_step_back: last.is_some_and(|last| last.time.saturating_sub(time) > JITTER) }
     }
+}
+
+/// The time of a date. If it has a zone although the others have none, or the reverse, another library has written it.
+/// It may then be in the zone of the others, or one of the two may be in UTC.
+fn in_usual_zone(stamp: Stamp, usual: UsualZone, last: Option<Reading>) -> u64 {
+    let in_same_zone = match (stamp.zone, usual) {
+        (Some(own), UsualZone::Unstated) => stamp.nanos.saturating_add_signed(own),
+        (None, UsualZone::East(usual)) => stamp.nanos.saturating_add_signed(-usual),
+        _ => return stamp.nanos,
+    };
+    let Some(last) = last else { return in_same_zone };
+    let nearest = std::cmp::min_by_key(in_same_zone, stamp.nanos, |time| time.abs_diff(last.time));
+    // Time never goes back, so a wrong zone would also move all later lines.
+    if nearest.abs_diff(last.time) < QUARTER { nearest } else { last.time }
 }
 
 /// The time of a `stamp` that counts from midnight or from the start of the program, as the `last` one does.

@@ -3,12 +3,16 @@
 use jiff::civil;
 use jiff::tz::Offset;
 
-use super::{DAY, SECOND, digits, fraction, is_date, zone};
+use super::parts::{DAY, SECOND, digits, fraction, is_date, number, zone};
 
 const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 /// Stands in for a year that is not printed, so that February 29 exists.
 const LEAP_YEAR: u64 = 2000;
+/// Zones differ by multiples of this.
+pub(super) const QUARTER: u64 = 15 * 60 * SECOND;
+/// A line that is collected later than this was held back, so the two times say nothing about each other.
+const MAX_DELAY: u64 = 60 * SECOND;
 
 /// The time of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +23,8 @@ pub(crate) struct Stamp {
     pub(crate) of_day: Option<u64>,
     /// The day of the year, from 0.
     pub(crate) day: Option<u64>,
+    /// The nanoseconds east of UTC, if they are known.
+    pub(crate) zone: Option<i64>,
 }
 
 #[derive(Clone, Copy)]
@@ -38,12 +44,20 @@ impl Date {
 impl Stamp {
     /// A time that is only a number: since the Unix epoch if it is large, and otherwise since the start.
     pub(crate) fn counted(nanos: u64) -> Self {
-        Self { nanos, of_day: is_date(nanos).then_some(nanos % DAY), day: None }
+        let is_since_epoch = is_date(nanos);
+        Self { nanos, of_day: is_since_epoch.then_some(nanos % DAY), day: None, zone: is_since_epoch.then_some(0) }
+    }
+
+    /// Parses the value of a field: a date or a number. `tracing` writes the time since the start as `0.5s`.
+    pub(crate) fn of_field(text: &str) -> Option<Self> {
+        let text = text.trim();
+        let counted = || number(text.strip_suffix('s').unwrap_or(text)).map(Stamp::counted);
+        Stamp::parse(text).map(|(time, _)| time).or_else(counted)
     }
 
     /// A time without a date.
     pub(crate) fn since_midnight(nanos: u64) -> Self {
-        Self { nanos, of_day: Some(nanos), day: None }
+        Self { nanos, of_day: Some(nanos), day: None, zone: None }
     }
 
     /// Splits off the time at the start of `text`, with its date and zone if it has them. Without a zone, it is in UTC.
@@ -86,25 +100,32 @@ impl Stamp {
         if !is_year(year) {
             return None;
         }
-        let (offset, rest) = zone(rest).unwrap_or((0, rest));
+        let (zone, rest) = zone(rest).map_or((None, rest), |(offset, rest)| (Some(offset), rest));
         let midnight = Offset::UTC.to_timestamp(date.in_year(year)?.into()).ok()?;
-        let nanos = (midnight.as_second() as u64 * SECOND + of_day).checked_add_signed(-offset)?;
-        Some((Self { nanos, of_day: Some(of_day), day }, rest))
+        let nanos = (midnight.as_second() as u64 * SECOND + of_day).checked_add_signed(-zone.unwrap_or(0))?;
+        Some((Self { nanos, of_day: Some(of_day), day, zone }, rest))
     }
 
-    /// This time in the zone of a journal, which has `collected` its line moments later. A journal prints local time
-    /// without the zone, so its other lines could not be compared with one in UTC.
-    pub(crate) fn in_zone_of(self, collected: Self) -> Self {
-        /// Zones differ by multiples of this.
-        const QUARTER: u64 = 15 * 60 * SECOND;
-        let (Some(own), Some(local)) = (self.of_day, collected.of_day) else { return self };
-        if is_date(collected.nanos) {
-            return self;
+    /// The time of a line, from its `own` and the one that a collector has added moments later.
+    pub(crate) fn collected(own: Option<Self>, added: Option<Self>) -> Option<Self> {
+        let (Some(own), Some(added)) = (own, added) else { return own.or(added) };
+        let (Some(own_of_day), Some(added_of_day)) = (own.of_day, added.of_day) else { return Some(own) };
+        // How far the program's clock is ahead, apart from its zone.
+        let ahead = ((own_of_day + DAY + QUARTER / 2 - added_of_day % DAY) % QUARTER) as i64 - QUARTER as i64 / 2;
+        if !is_date(added.nanos) {
+            // A journal prints local time without the zone, so its other lines could not be compared with one in UTC.
+            let of_day = added_of_day.saturating_add_signed(ahead).min(DAY - 1);
+            let nanos = if is_date(own.nanos) { own.nanos } else { of_day };
+            return Some(Self { nanos, of_day: Some(of_day), day: added.day, ..own });
         }
-        let ahead = (own + DAY + QUARTER / 2 - local % DAY) % QUARTER;
-        let of_day = (local + ahead).saturating_sub(QUARTER / 2).min(DAY - 1);
-        let nanos = if is_date(self.nanos) { self.nanos } else { of_day };
-        Self { nanos, of_day: Some(of_day), day: collected.day }
+        if ahead.unsigned_abs() > MAX_DELAY {
+            return Some(own);
+        }
+        let is_truncated = own_of_day.is_multiple_of(SECOND) && (0..2 * SECOND as i64).contains(&-ahead);
+        Some(match is_truncated {
+            true => Self { of_day: Some((own_of_day + ahead.unsigned_abs()) % DAY), ..added },
+            false => Self { nanos: added.nanos.saturating_add_signed(ahead), of_day: own.of_day, ..added },
+        })
     }
 
     /// Orders the times of one logger.
@@ -132,11 +153,16 @@ fn numeric_date(text: &str) -> Option<(Date, &str)> {
     Some((Date { year: Some(year), month, day }, rest))
 }
 
-/// Splits off a date with the name of its month: `Fri Jan  2 `, `Jan 2, 2026 `, `02 Jan ` or `02/Jan/2026:`.
+/// Splits off a date with a name: `Fri Jan  2 `, `Jan 2, 2026 `, `02 Jan `, `02/Jan/2026:` or `Fri 2026-01-02 `.
 fn named_date(text: &str) -> Option<(Date, &str)> {
     const SEPARATORS: [char; 3] = [' ', '/', '-'];
     let after_weekday = WEEKDAYS.iter().find_map(|name| text.strip_prefix(name));
     let text = after_weekday.map_or(text, |rest| rest.trim_start_matches([',', ' ']));
+    if after_weekday.is_some()
+        && let Some(date) = numeric_date(text)
+    {
+        return Some(date);
+    }
     let (month, day, rest) = if let Some((month, rest)) = month(text) {
         let (day, rest) = one_or_two_digits(rest.strip_prefix(' ')?.trim_start_matches(' '))?;
         (month, day, rest.strip_prefix(',').unwrap_or(rest))

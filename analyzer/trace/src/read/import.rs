@@ -128,9 +128,10 @@ fn problem(kind: ProblemKind, detail: String) -> Problem {
 }
 
 fn convert(format: &Format, input: impl BufRead, origin: Origin, rules: &[Rule]) -> Result<Imported, String> {
-    let mut reader = Reader::new(format, input, rules).with_origin(origin);
-    let (image, mut problems) = json::read(&mut reader).map_err(|error| format!("{}: {error}", format.description))?;
-    let summary = reader.finish();
+    let mut reader = Reader::new(format, origin, rules);
+    let read = reader.read(input).and_then(|()| reader.finish());
+    let peerscope_import::Imported { image, mut problems, summary } =
+        read.map_err(|error| format!("{}: {error}", format.description))?;
     problems.extend(summary.gaps.into_iter().map(|gap| problem(ProblemKind::Unexpected, gap)));
     Ok(Imported { image, problems, notes: summary.notes, is_foreign: true, cluster_ids: summary.cluster_ids })
 }

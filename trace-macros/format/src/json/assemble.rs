@@ -66,6 +66,11 @@ impl Assembler {
         }
     }
 
+    /// For events whose times are in nanoseconds, and whose header is known only at the end.
+    pub(super) fn in_nanoseconds() -> Self {
+        Assembler { header: Some(Ok(TraceHeader::default())), clock: Clock::new(Some(1)), ..Assembler::new() }
+    }
+
     /// Processes one line: an event, a header or some other object.
     pub(super) fn line(&mut self, line: &Line, place: Place, troubles: &mut Troubles) {
         if let Some(ts) = line.ts {
@@ -182,8 +187,12 @@ impl Assembler {
         if self.header.is_none() && self.layout.events == 0 {
             return Ok(None);
         }
+        let header = self.header.take().transpose()?.unwrap_or_default();
+        self.finish_with(header, troubles).map(Some)
+    }
+
+    pub(super) fn finish_with(mut self, mut header: TraceHeader, troubles: &mut Troubles) -> Result<Image, Corrupt> {
         self.mark_skipped_end();
-        let mut header = self.header.transpose()?.unwrap_or_default();
         let mut image = self.layout.apply(self.builder.finish(), troubles)?;
         if let Some(&Value::U64(events @ 1..)) = header.meta(LOST_EVENTS) {
             header.meta.retain(|(key, _)| key != LOST_EVENTS);
@@ -194,7 +203,7 @@ impl Assembler {
         image.header = TraceHeader { one_writer: true, ..header };
         image.header.meta.extend(troubles.ambiguities().map(|list| (AMBIGUOUS.to_owned(), list)));
         image.tables.meta.clone_from(&image.header.meta);
-        Ok(Some(image))
+        Ok(image)
     }
 
     fn plan(&mut self, line: &Line) -> usize {
@@ -314,7 +323,7 @@ impl Texts {
         if self.0.len() >= MAX_TEXTS || value.len() > MAX_TEXT {
             return None;
         }
-        let id = builder.text(text_of(value));
+        let id = builder.new_text(text_of(value));
         self.0.insert(value.into(), id);
         Some(id)
     }

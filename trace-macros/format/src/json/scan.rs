@@ -91,7 +91,7 @@ impl Line {
         Ok(())
     }
 
-    fn seal(&mut self) {
+    pub(super) fn seal(&mut self) {
         if let Some(kind) = self.kind.clone() {
             self.signature.push(0);
             self.signature.extend_from_slice(&self.head[kind]);
@@ -126,11 +126,7 @@ impl Line {
                 Value::I64(number) => self.scalar(key, ValueRef::I64(*number)),
                 Value::F64(number) => self.scalar(key, ValueRef::F64(*number)),
                 Value::Text(text) => self.scalar(key, ValueRef::Text(text)),
-                Value::List(_) | Value::Map(_) => {
-                    let at = self.field(key);
-                    value.encode(&mut self.values);
-                    self.end(at, if matches!(value, Value::List(_)) { Raw::List } else { Raw::Map });
-                }
+                Value::List(_) | Value::Map(_) => self.nested(key, |out| value.encode(out)),
             }
         }
         self.seal();
@@ -156,7 +152,7 @@ impl Line {
         parts.flat_map(|range| self.head[range.clone()].iter().copied().chain([0])).collect()
     }
 
-    fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         (self.ts, self.term, self.kind) = (None, None, None);
         self.context = Default::default();
         self.head.clear();
@@ -281,6 +277,15 @@ impl Line {
             Key::Context(place) => !self.context[place].is_empty(),
         };
         taken || matches!(value, ValueRef::Null | ValueRef::Text(""))
+    }
+
+    /// Stores a list or a map, which `encode` appends in its self-describing form.
+    pub(super) fn nested(&mut self, key: Key, encode: impl FnOnce(&mut Vec<u8>)) {
+        const LIST_TAG: u8 = 8;
+        let at = self.field(key);
+        let start = self.values.len();
+        encode(&mut self.values);
+        self.end(at, if self.values.get(start) == Some(&LIST_TAG) { Raw::List } else { Raw::Map });
     }
 
     /// Stores a value that is not a list or a map.

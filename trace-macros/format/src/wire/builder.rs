@@ -88,8 +88,14 @@ impl ImageBuilder {
         if let Some(&id) = self.texts.get(text) {
             return id;
         }
-        let id = self.image.tables.strings.len() as u32;
+        let id = self.new_text(text);
         self.texts.insert(text.into(), id);
+        id
+    }
+
+    /// Appends `text` to the string table, for a caller that looks it up itself.
+    pub(crate) fn new_text(&mut self, text: &str) -> u32 {
+        let id = self.image.tables.strings.len() as u32;
         self.define(Definition::Text(id, text.into()));
         id
     }

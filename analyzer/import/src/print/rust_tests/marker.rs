@@ -2,7 +2,7 @@
 //! such as `running 3 tests` or `test NAME ... FAILED`.
 
 use crate::print::harness::MAX_NAME;
-use crate::print::word;
+use crate::text::word;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Status {

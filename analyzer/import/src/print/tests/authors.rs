@@ -1,18 +1,17 @@
 //! Tests which peer and term a line is given.
 
-use std::io::BufRead;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
 use super::{FORMAT, columns, import, import_with, rule};
-use crate::{Origin, Reader, detect_bare_log};
+use crate::test_support::import_from;
+use crate::{Origin, detect_bare_log};
 
 /// The `field` of each log line of `text`, which is the first file of `paths`.
 fn of_lines(paths: &str, text: &str, field: &str) -> Value {
     let paths: Vec<PathBuf> = paths.split(' ').map(PathBuf::from).collect();
-    let reader = Reader::new(&FORMAT, text.as_bytes(), &[]).with_origin(Origin::new(&paths[0], &paths));
-    let events = reader.lines().map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    let events = import_from(&FORMAT, text, Origin::new(&paths[0], &paths), &[]).0.into_iter();
     events.filter(|event| event["kind"] == "log").map(|event| event[field].clone()).collect()
 }
 

@@ -1,28 +1,30 @@
 //! Tests the logs of servers: their headers, the prefixes of collectors, continued lines and times of day.
 
-use std::io::BufRead;
 use std::path::PathBuf;
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::{FORMAT, columns, import, import_with, rule};
+use crate::test_support::import_from;
 use crate::time::{self, DAY};
-use crate::{Origin, Reader, TIME_OF_DAY, detect, detect_bare_log};
+use crate::{Origin, TIME_OF_DAY, detect, detect_bare_log};
 
 /// Imports `text` in the format that is detected for it. Each event has the time of day that is shown for it as `at`.
 fn open(text: &str) -> (Vec<Value>, Vec<String>) {
     let origin = Origin::new("-".as_ref(), &[]);
     let format = detect(text.as_bytes(), &[]).or_else(|| detect_bare_log(text.as_bytes(), &origin));
-    let mut reader = Reader::new(format.expect("a log"), text.as_bytes(), &[]);
-    let mut events: Vec<Value> = (&mut reader).lines().map(|line| line.unwrap().parse().unwrap()).collect();
-    let at_start = events.remove(0)["meta"][TIME_OF_DAY].as_u64();
+    let (mut events, imported) = import_from(format.expect("a log"), text, Origin::default(), &[]);
+    let at_start = match imported.image.header.meta(TIME_OF_DAY) {
+        Some(peerscope_format::value::Value::U64(nanos)) => Some(*nanos),
+        _ => None,
+    };
     for event in &mut events {
         let derived = || Some((at_start? + event["ts"].as_u64()?) % DAY);
         let shown = event.get(TIME_OF_DAY).map_or_else(derived, Value::as_u64);
         event["at"] = shown.map(|nanos| time::rfc3339(nanos)[11..23].to_owned()).into();
     }
-    (events, reader.finish().notes)
+    (events, imported.summary.notes)
 }
 
 fn of_lines(text: &str, names: &[&str]) -> Value {

@@ -149,7 +149,7 @@ fn a_role_keeps_the_other_fields_of_its_line_once() {
 #[test]
 fn the_names_of_tracing_delete_no_other_field() {
     for (line, expected) in [
-        (r#"{"level":"debug","target":"n3","filename":"wal","message":"m"}"#, "m filename=wal target=n3"),
+        (r#"{"level":"debug","target":"n3","filename":"wal","message":"m"}"#, "m target=n3 filename=wal"),
         (r#"{"level":"debug","fields":[1],"node":2,"message":"m"}"#, "m fields=[1] node=2"),
         (r#"{"level":"debug","fields":{"a":1},"node":2,"message":"m"}"#, r#"m fields={{"a":1}} node=2"#),
         (r#"{"level":"INFO","fields":{"message":"m","msg":"Beat"},"node":2,"target":"t"}"#, "m msg=Beat node=2"),
