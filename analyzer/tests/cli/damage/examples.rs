@@ -94,7 +94,8 @@ fn a_term_that_may_be_a_requests_gives_no_error() {
     };
     assert_eq!(after_election("msg=\"got RequestVote\" role=leader term=3"), ["warning term-regression"]);
     assert_eq!(after_election("msg=\"got RequestVote\" role=leader current_term=3"), ["error term-regression"]);
-    assert_eq!(after_election("msg=won term=3 role=leader term=6"), ["warning term-regression"]);
+    assert_eq!(after_election("msg=won term=3 role=leader term=4"), ["warning term-regression"]);
+    assert!(after_election("msg=won term=3 role=leader term=6").is_empty());
     assert_eq!(after_election("msg=\"became follower\" role=follower term=3"), ["error term-regression"]);
 }
 
