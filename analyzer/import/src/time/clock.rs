@@ -64,7 +64,8 @@ impl Clock {
 
     /// Reads the next timestamp of `writer`. Returns `None` if it cannot be compared with the others.
     pub(crate) fn advance(&mut self, writer: &str, stamp: Stamp) -> Option<Advance> {
-        let first = *self.first.get_or_insert(Reading { stamp, time: stamp.nanos });
+        let in_usual_zone = self.usual_zone.apply(stamp);
+        let first = *self.first.get_or_insert(Reading { stamp, time: in_usual_zone.unwrap_or(stamp.nanos) });
         let known = self.writers.get_mut(writer);
         let own_last = known.as_ref().map(|writer| writer.last);
         let last = own_last.unwrap_or(first);
@@ -72,7 +73,7 @@ impl Clock {
         let have_days = stamp.day.is_some() && last.stamp.day.is_some();
         let are_both_undated = !is_date(stamp.nanos) && !is_date(last.stamp.nanos);
         let advance = if is_dated && is_date(stamp.nanos) {
-            Advance::to(in_usual_zone(stamp, self.usual_zone, own_last), own_last)
+            Advance::to(in_usual_zone.map_or(stamp.nanos, |time| of_odd_date(stamp, time, own_last, first)), own_last)
         } else if !is_dated && are_both_undated && !have_days {
             own_last.map_or(Advance::to(stamp.nanos, None), |last| without_date(last, stamp))
         } else {
@@ -94,18 +95,29 @@ impl Advance {
     }
 }
 
-/// The time of a date. If it has a zone although the others have none, or the reverse, another library has written it.
-/// It may then be in the zone of the others, or one of the two may be in UTC.
-fn in_usual_zone(stamp: Stamp, usual: UsualZone, last: Option<Reading>) -> u64 {
-    let in_same_zone = match (stamp.zone, usual) {
-        (Some(own), UsualZone::Unstated) => stamp.nanos.saturating_add_signed(own),
-        (None, UsualZone::East(usual)) => stamp.nanos.saturating_add_signed(-usual),
-        _ => return stamp.nanos,
-    };
-    let Some(last) = last else { return in_same_zone };
-    let nearest = std::cmp::min_by_key(in_same_zone, stamp.nanos, |time| time.abs_diff(last.time));
+impl UsualZone {
+    /// If a date has a zone although the others have none, or the reverse, returns its time if all are in one zone.
+    fn apply(self, stamp: Stamp) -> Option<u64> {
+        let shift = match (stamp.zone, self) {
+            (Some(own), UsualZone::Unstated) => own,
+            (None, UsualZone::East(usual)) => -usual,
+            _ => return None,
+        };
+        is_date(stamp.nanos).then(|| stamp.nanos.saturating_add_signed(shift))
+    }
+}
+
+/// The time of a date that another library has written. It may be `in_usual_zone`, or the dates without a zone may be in
+/// UTC. `last` is of the same writer, and `first` of the file.
+fn of_odd_date(stamp: Stamp, in_usual_zone: u64, last: Option<Reading>, first: Reading) -> u64 {
+    let nearest = |to: Reading| std::cmp::min_by_key(in_usual_zone, stamp.nanos, |time| time.abs_diff(to.time));
+    let Some(last) = last else { return nearest(first) };
+    let is_of_same_library = is_date(last.stamp.nanos) && last.stamp.zone.is_some() == stamp.zone.is_some();
+    if is_of_same_library {
+        return last.time.saturating_add(stamp.nanos).saturating_sub(last.stamp.nanos);
+    }
     // Time never goes back, so a wrong zone would also move all later lines.
-    if nearest.abs_diff(last.time) < QUARTER { nearest } else { last.time }
+    if nearest(last).abs_diff(last.time) < QUARTER { nearest(last) } else { last.time }
 }
 
 /// The time of a `stamp` that counts from midnight or from the start of the program, as the `last` one does.

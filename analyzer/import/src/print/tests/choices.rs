@@ -50,6 +50,20 @@ fn one_line_in_another_form_does_not_move_the_others() {
 }
 
 #[test]
+fn time_goes_on_after_a_log_changes_its_form() {
+    let log = "2026/03/02 09:00:00 a\n".repeat(3) + "2026-03-02T11:00:00Z b\n2026-03-02T11:00:05Z c";
+    assert_eq!(of_lines(&log, &["ts"]), json!([[0], [0], [0], [0], [5000 * MS]]));
+}
+
+#[test]
+fn a_container_with_a_zone_is_merged_with_those_in_utc() {
+    let log = "a-1  | 2026/03/02 01:00:00 first
+a-1  | 2026/03/02 01:00:02 third
+a-2  | 2026/03/02 09:00:01 +0800 second";
+    assert_eq!(of_lines(log, &["msg"]), json!([["first"], ["second"], ["third"]]));
+}
+
+#[test]
 fn of_two_terms_on_a_line_the_later_term_counts_as_a_guess() {
     for line in [
         r#"2026-01-02T10:00:00.1Z  INFO run: app: won term=1 role="leader" node_id=0 term=0"#,
