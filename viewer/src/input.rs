@@ -1,7 +1,6 @@
 //! Loads and follows trace files in the background, and asks the `peerscope` command about their lines.
 
 pub(crate) mod ask;
-pub(crate) mod folder;
 pub mod follow;
 pub mod load;
 pub mod memory;

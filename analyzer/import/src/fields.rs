@@ -2,9 +2,11 @@
 
 use std::borrow::Cow;
 
-use crate::key::{Key, Keys, Meaning};
-use crate::text::owned;
-use crate::value::{Pairs, Value};
+use serde::de::{Deserializer, MapAccess, Visitor};
+
+use crate::key::{Key, Keys, Meaning, Sieve};
+use crate::text::{owned, trim_end};
+use crate::value::{Pairs, Value, next_member};
 
 /// A search looks only at this many fields, so that a huge line takes linear time. Later ones are kept and shown.
 const MAX_SEARCHED: usize = 256;
@@ -33,20 +35,27 @@ pub(crate) struct Fields<'a> {
     all: Vec<Field<'a>>,
     /// The keys that have been added, so that the search for any other ends at once.
     keys: Keys,
+    /// The same for their names.
+    names: Sieve,
 }
 
 impl<'a> Fields<'a> {
     /// Parses a JSON object that has at least one field.
+    #[inline]
     pub(crate) fn of_json(line: &'a str) -> Option<Self> {
-        if !line.starts_with('{') {
-            return None;
-        }
-        let Value::Map(members) = Value::parse(line.trim_end())? else { return None };
-        (!members.is_empty()).then(|| members.into())
+        if line.starts_with('{') { Fields::of_object(line) } else { None }
     }
 
-    pub(crate) fn with_capacity(capacity: usize) -> Self {
-        Fields { all: Vec::with_capacity(capacity), keys: Keys::default() }
+    fn of_object(line: &'a str) -> Option<Self> {
+        let mut parser = serde_json::Deserializer::from_str(trim_end(line));
+        let fields = parser.deserialize_map(Object).ok()?;
+        (parser.end().is_ok() && !fields.is_empty()).then_some(fields)
+    }
+
+    /// Has room for the fields of most lines.
+    pub(crate) fn with_room() -> Self {
+        const USUAL: usize = 12;
+        Fields { all: Vec::with_capacity(USUAL), ..Fields::default() }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -67,21 +76,27 @@ impl<'a> Fields<'a> {
 
     pub(crate) fn into_owned(self) -> Fields<'static> {
         let own = |Field { name, key, value }| Field { name: owned(name), key, value: value.into_owned() };
-        Fields { all: self.all.into_iter().map(own).collect(), keys: self.keys }
+        Fields { all: self.all.into_iter().map(own).collect(), keys: self.keys, names: self.names }
     }
 
     fn searched(&self) -> std::slice::Iter<'_, Field<'a>> {
         self.all[..self.all.len().min(MAX_SEARCHED)].iter()
     }
 
+    #[inline]
     fn position(&self, name: &str) -> Option<usize> {
+        if !self.names.may_contain(name) {
+            return None;
+        }
         self.searched().position(|field| field.name == name)
     }
 
+    #[inline]
     pub(crate) fn get(&self, name: &str) -> Option<&Value<'a>> {
         self.position(name).map(|at| &self.all[at].value)
     }
 
+    #[inline]
     pub(crate) fn contains(&self, name: &str) -> bool {
         self.position(name).is_some()
     }
@@ -101,15 +116,24 @@ impl<'a> Fields<'a> {
 
     /// Adds a field. Loggers write their own fields before those of the call, so the first of a name keeps it, and
     /// another value of `term` becomes `term_2`.
+    #[inline(always)]
     pub(crate) fn add(&mut self, name: Cow<'a, str>, value: Value<'a>) {
         match self.get(&name) {
             None => self.push(name, value),
-            Some(first) if *first == value => {}
-            Some(_) => _ = self.set(format!("{name}_2").into(), value),
+            Some(_) => self.add_second(&name, value),
         }
     }
 
+    #[cold]
+    fn add_second(&mut self, name: &str, value: Value<'a>) {
+        if self.get(name) != Some(&value) {
+            self.set(format!("{name}_2").into(), value);
+        }
+    }
+
+    #[inline(always)]
     fn push(&mut self, name: Cow<'a, str>, value: Value<'a>) {
+        self.names.insert(&name);
         let key = Key::of(&name);
         key.into_iter().for_each(|key| self.keys.insert(key));
         self.all.push(Field { name, key, value });
@@ -141,6 +165,12 @@ impl<'a> Fields<'a> {
     /// The string or number of the first key of `meaning` that has one, with that key.
     pub(crate) fn find(&self, meaning: Meaning) -> Option<(Key, &Value<'a>)> {
         self.keys.of(meaning).find_map(|key| Some((key, self.id_of(key)?)))
+    }
+
+    /// Removes the first field of `meaning`, and returns its value.
+    pub(crate) fn take_any(&mut self, meaning: Meaning) -> Option<Value<'a>> {
+        let at = self.keys.of(meaning).find_map(|key| self.searched().position(|field| field.key == Some(key)))?;
+        Some(self.all.remove(at).value)
     }
 
     /// Removes the first field of `meaning` that `read` understands, and returns what it has read.
@@ -176,8 +206,27 @@ impl<'a> Fields<'a> {
 
 impl<'a> From<Pairs<'a>> for Fields<'a> {
     fn from(pairs: Pairs<'a>) -> Self {
-        let mut fields = Fields::with_capacity(pairs.len());
+        let mut fields = Fields::with_room();
         pairs.into_iter().for_each(|(name, value)| fields.add(name, value));
         fields
+    }
+}
+
+/// Reads the members of a JSON object as fields.
+struct Object;
+
+impl<'de> Visitor<'de> for Object {
+    type Value = Fields<'de>;
+
+    fn expecting(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("an object")
+    }
+
+    fn visit_map<M: MapAccess<'de>>(self, mut map: M) -> Result<Fields<'de>, M::Error> {
+        let mut fields = Fields::with_room();
+        while let Some((name, value)) = next_member(&mut map, 0)? {
+            fields.add(name, value);
+        }
+        Ok(fields)
     }
 }

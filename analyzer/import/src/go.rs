@@ -28,13 +28,18 @@ pub(crate) struct Reports {
 }
 
 impl Reports {
-    /// Returns whether the line, which has no prefix of a collector, was consumed as part of a report.
-    pub(crate) fn line(&mut self, line: &str, out: &mut Output) -> bool {
+    /// Returns whether the line was consumed as part of a report.
+    pub(crate) fn line(&mut self, line: Line<'_>, out: &mut Output) -> bool {
         // Text copied from a web page has no-break spaces.
-        if has_no_break_space(line) {
-            return self.line(Line::new(&line.replace('\u{a0}', " ")).bare, out);
+        if !line.is_plain && has_no_break_space(line.bare) {
+            return self.line(Line::new(&line.bare.replace('\u{a0}', " ")), out);
         }
-        self.races.line(line, self.test.as_deref(), out) || self.dumps.line(line, self.test.as_deref(), out)
+        let is_in_report = self.races.is_open() || self.dumps.is_open();
+        let is_record = matches!(line.bare.as_bytes(), [b'0'..=b'9' | b'{' | b'[', ..]);
+        if !is_in_report && is_record && !line.bare.trim_ascii_end().ends_with(dump::QUIT) {
+            return false;
+        }
+        self.races.line(line.bare, self.test.as_deref(), out) || self.dumps.line(line.bare, self.test.as_deref(), out)
     }
 
     /// Converts a report that is still open.
@@ -59,7 +64,7 @@ impl<P: LineParser> WithReports<P> {
         if self.reports.test.as_deref() != self.log.test() {
             self.reports.test = self.log.test().map(str::to_owned);
         }
-        let is_consumed = self.reports.line(line.bare, out);
+        let is_consumed = self.reports.line(line, out);
         // The package's summary line repeats the failure that a dump has reported.
         let is_repeated = self.reports.dumps.has_failed && line.bare.starts_with("FAIL\t");
         self.reports.dumps.has_failed &= !is_repeated;

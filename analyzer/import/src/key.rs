@@ -2,12 +2,10 @@
 
 use std::cell::RefCell;
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use crate::text::is_named;
 
-/// No spelling of a key is longer.
-const MAX_NAME: usize = 32;
 /// A log with more names than this uses its data as names.
 const MAX_REMEMBERED: usize = 4096;
 
@@ -90,23 +88,22 @@ pub(crate) struct Key {
 
 impl Key {
     /// The key that `name` spells. Each distinct name is classified once.
+    #[inline(always)]
     pub(crate) fn of(name: &str) -> Option<Key> {
         thread_local! {
-            static KNOWN: RefCell<FxHashMap<Box<str>, Option<Key>>> = RefCell::default();
+            static KNOWN: RefCell<FxHashMap<Packed, Option<Key>>> = const { RefCell::new(FxHashMap::with_hasher(FxBuildHasher)) };
         }
-        if name.len() > MAX_NAME {
-            return None;
+        let packed = pack(name.as_bytes())?;
+        KNOWN.with_borrow_mut(|known| known.get(&packed).copied().unwrap_or_else(|| Key::classify(name, packed, known)))
+    }
+
+    #[cold]
+    fn classify(name: &str, packed: Packed, known: &mut FxHashMap<Packed, Option<Key>>) -> Option<Key> {
+        let key = Meaning::ALL.into_iter().flat_map(Meaning::keys).find(|key| key.is_spelled(name));
+        if known.len() < MAX_REMEMBERED {
+            known.insert(packed, key);
         }
-        KNOWN.with_borrow_mut(|known| {
-            if let Some(key) = known.get(name) {
-                return *key;
-            }
-            let key = Meaning::ALL.into_iter().flat_map(Meaning::keys).find(|key| key.is_spelled(name));
-            if known.len() < MAX_REMEMBERED {
-                known.insert(name.into(), key);
-            }
-            key
-        })
+        key
     }
 
     pub(crate) fn name(self) -> &'static str {
@@ -118,9 +115,46 @@ impl Key {
     }
 }
 
+/// The length of a name, and its first and last bytes, which together are all of them.
+type Packed = (usize, u64, u64);
+
+/// Turns a name into numbers, which are faster to look up. Returns `None` if it is too long to spell a key.
+#[inline]
+fn pack(name: &[u8]) -> Option<Packed> {
+    let (first, last) = match name.len() {
+        1..4 => (u64::from(name[0]), u64::from(name[name.len() / 2]) << 8 | u64::from(*name.last()?)),
+        4..8 => (u32::from_le_bytes(*name.first_chunk()?).into(), u32::from_le_bytes(*name.last_chunk()?).into()),
+        8..=16 => (u64::from_le_bytes(*name.first_chunk()?), u64::from_le_bytes(*name.last_chunk()?)),
+        _ => return None,
+    };
+    Some((name.len(), first, last))
+}
+
 /// Whether a field of this name has `meaning`.
 pub(crate) fn means(name: &str, meaning: Meaning) -> bool {
     Key::of(name).is_some_and(|key| key.meaning == meaning)
+}
+
+/// A set of names that may seem to have others too. It ends most searches for a name at once.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Sieve(u64);
+
+impl Sieve {
+    #[inline]
+    fn bit(name: &str) -> u64 {
+        let (first, last) = name.as_bytes().first().zip(name.as_bytes().last()).unwrap_or((&0, &0));
+        1 << ((usize::from(*first) + 5 * usize::from(*last) + 11 * name.len()) % 64)
+    }
+
+    #[inline]
+    pub(crate) fn insert(&mut self, name: &str) {
+        self.0 |= Sieve::bit(name);
+    }
+
+    #[inline]
+    pub(crate) fn may_contain(self, name: &str) -> bool {
+        self.0 & Sieve::bit(name) != 0
+    }
 }
 
 /// A set of keys.

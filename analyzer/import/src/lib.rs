@@ -26,6 +26,7 @@
 //! `peerscope stuck` on the dump shows the blocked send at `main.go:5`. Importers only translate: their events are
 //! normalized and validated like those of a JSON Lines trace.
 
+mod by_writer;
 mod event;
 mod fields;
 mod format;
@@ -52,11 +53,11 @@ mod vector_clocks;
 mod wrapped;
 mod writers;
 
-pub use event::Guess;
+pub use event::{Guess, IS_CONTINUED, IS_FATAL};
 pub use format::Format;
 pub use formats::{FORMATS, HEAD, VECTOR_CLOCKS, detect, detect_bare_log};
 pub use origin::Origin;
-pub use output::{Imported, Summary, TIME_OF_DAY};
+pub use output::{DAY_OF_YEAR, Imported, Summary, TIME_OF_DAY};
 pub use print::rust_tests::parse_panic;
 pub use reader::{MAX_LINE, PREVIEW, Reader};
 pub use rules::{Rule, RuleBudget, RuleError};

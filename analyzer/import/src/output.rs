@@ -29,6 +29,9 @@ use crate::value::Value;
 /// field of this name if its line has another time than its `ts` gives, or null if the line has none.
 pub const TIME_OF_DAY: &str = "time_of_day";
 
+/// The `meta` key for the day of the year on which a log begins, from 0, if its dates lack the year.
+pub const DAY_OF_YEAR: &str = "day_of_year";
+
 /// Further distinct notes are dropped.
 const MAX_NOTES: usize = 20;
 /// How much output may wait for the first timestamp, which the header needs.
@@ -95,9 +98,8 @@ pub(crate) struct Output {
     store: Store,
     /// Where in `waiting` the events begin that wait for their test.
     held: Option<usize>,
-    /// Whether the header is final, so that events need not wait for it.
+    /// Whether the origin of `ts` is final, so that events need not wait for it.
     has_header: bool,
-    header: TraceHeader,
     /// The time that `ts` counts from.
     zero: Option<u64>,
     ts: u64,
@@ -111,6 +113,8 @@ pub(crate) struct Output {
     first_step_back: Option<u64>,
     /// The events that wait to be merged by time.
     merge: Option<Merge>,
+    /// How many of those came after a [flush](Self::flush) of later ones.
+    late: u64,
     /// The number of the line that is being converted, if that is not the latest.
     pub(crate) earlier_line: Option<u64>,
     summary: Summary,
@@ -135,7 +139,6 @@ impl Output {
             store: Store::default(),
             held: None,
             has_header: false,
-            header: TraceHeader::default(),
             zero: None,
             ts: 0,
             clock: Clock::default(),
@@ -144,6 +147,7 @@ impl Output {
             of_day: None,
             first_step_back: None,
             merge: None,
+            late: 0,
             earlier_line: None,
             summary: Summary::default(),
             skipped: Vec::new(),
@@ -221,6 +225,7 @@ impl Output {
         for event in events {
             self.of_day = event.of_day;
             if let Some(time) = event.time {
+                self.late += u64::from(self.zero.is_some_and(|zero| time < zero.saturating_add(self.ts)));
                 self.advance_to(time);
             }
             self.write(&store.get(&event.stored), self.times());
@@ -251,8 +256,7 @@ impl Output {
     pub(crate) fn event<'e>(&mut self, event: impl Into<Event<'e>>) {
         let mut event = event.into();
         event.set_default("line", Some(self.line()));
-        // Only a program's own field can have this name.
-        event.remove("ts");
+        event.remove_time();
         self.summary.events += 1;
         if let Some(merge) = &mut self.merge {
             merge.push(&event, self.of_day);
@@ -341,10 +345,9 @@ impl Output {
     }
 
     /// Writes the events that need not wait any longer.
+    #[inline]
     pub(crate) fn end_line(&mut self) {
-        if self.zero.is_some() || self.store.size() > MAX_UNTIMED {
-            self.fix_header();
-        }
+        self.has_header |= self.zero.is_some() || self.store.size() > MAX_UNTIMED;
         if self.store.size() > MAX_HELD {
             self.held = None;
         }
@@ -360,13 +363,24 @@ impl Output {
         }
     }
 
-    fn fix_header(&mut self) {
-        if std::mem::replace(&mut self.has_header, true) {
-            return;
+    /// Stops waiting for the first timestamp, for the name of a test, and for the lines of other containers.
+    pub(crate) fn flush(&mut self) {
+        self.write_waiting();
+        self.held = self.held.map(|_| 0);
+        if self.merge.is_some() {
+            self.write_merged();
+            self.merge = Some(Merge::default());
         }
-        self.header.start = self.zero.filter(|&zero| time::is_date(zero)).map(time::rfc3339);
-        self.header.meta.push(("imported".to_owned(), self.format.into()));
-        self.header.meta.extend(self.of_day_at_zero.map(|of_day| (TIME_OF_DAY.to_owned(), of_day.into())));
+    }
+
+    /// Returns the events that have been written since the last call.
+    pub(crate) fn take(&mut self) -> io::Result<(Image, Vec<Problem>)> {
+        let start = self.zero.filter(|&zero| time::is_date(zero)).map(time::rfc3339);
+        let mut header = TraceHeader { start, ..TraceHeader::default() };
+        header.meta.push(("imported".to_owned(), self.format.into()));
+        header.meta.extend(self.of_day_at_zero.map(|of_day| (TIME_OF_DAY.to_owned(), of_day.into())));
+        header.meta.extend(self.clock.first_day().map(|day| (DAY_OF_YEAR.to_owned(), day.into())));
+        self.trace.take(header).map_err(io::Error::other)
     }
 
     pub(crate) fn finish(mut self) -> io::Result<Imported> {
@@ -382,9 +396,7 @@ impl Output {
             self.event(end);
             self.write_waiting();
         }
-        self.fix_header();
-        let trace = std::mem::take(&mut self.trace).finish(self.header.clone());
-        let (image, problems) = trace.map_err(io::Error::other)?;
+        let (image, problems) = self.take()?;
         Ok(Imported { image, problems, summary: self.into_summary() })
     }
 
@@ -395,6 +407,10 @@ impl Output {
                  joins several files, pass them separately"
             );
             self.summary.notes.insert(0, note);
+        }
+        if self.late > 0 {
+            let late = self.late;
+            self.note(format!("lines that arrived after later ones: {late}; to sort all by time, save them to a file"));
         }
         self.summary.gaps.extend(self.skipped.iter().map(|Tally { reason, first, count }| match count {
             1 => format!("line {first}: {reason}"),

@@ -2,9 +2,10 @@
 
 use std::sync::LazyLock;
 
+use peerscope_format::escape::{any_byte, is_printable};
 use regex::Regex;
 
-use crate::text::has_byte;
+use crate::text::{has_byte, trim_end, trim_start};
 use crate::time::Stamp;
 
 /// More collectors than this never handle one line. The limit bounds the time for a line that repeats a prefix.
@@ -39,6 +40,16 @@ macro_rules! start {
 
 /// Splits off the first prefix of a line. Most lines have none, so cheap tests guard the patterns.
 pub(crate) fn first(line: &str) -> Option<(Kind, &str, &str)> {
+    first_of(line, is_plain(line))
+}
+
+/// Whether `text` has only printable ASCII, and no `|`. Most lines do, and that spares many searches.
+fn is_plain(text: &str) -> bool {
+    !any_byte(text, |byte| !is_printable(byte) | (byte == b'|'))
+}
+
+#[inline]
+fn first_of(line: &str, is_plain: bool) -> Option<(Kind, &str, &str)> {
     let split = |kind, regex: &Regex| regex.find(line).map(|prefix| (kind, prefix.as_str(), &line[prefix.end()..]));
     let has_iso_time = matches!(line.as_bytes(), [_, _, _, _, b'-', _, _, b'-', _, _, b'T', ..]);
     if line.starts_with('<') {
@@ -50,14 +61,15 @@ pub(crate) fn first(line: &str) -> Option<(Kind, &str, &str)> {
             return Some(found);
         }
     }
-    if (has_iso_time || has_short_name(line)) && (line.contains("]:") || line.contains("kernel:")) {
+    let has_unit = || has_byte(line, b']') || line.contains("kernel:");
+    if (has_iso_time || has_short_name(line)) && has_unit() {
         // rsyslog writes a tab as `#011`.
         let journal = start!(r"(?:{SYSLOG_TIME}|{FULL_TIME}|{TIME}) [^ ]+ (?:[^ ]+\[[0-9]+\]|kernel):(?: #011| |$)");
         if let Some(found) = split(Kind::Journal, journal) {
             return Some(found);
         }
     }
-    let has_tab = has_byte(line, b'\t');
+    let has_tab = !is_plain && has_byte(line, b'\t');
     if has_iso_time || line.starts_with("[2") || line.starts_with("[1") || has_tab {
         // `gh run view --log` adds the job and the step. The pattern for those scans the whole line.
         let ci = if has_tab {
@@ -72,7 +84,7 @@ pub(crate) fn first(line: &str) -> Option<(Kind, &str, &str)> {
     if line.starts_with("[pod/") {
         return split(Kind::Pod, start!(r"\[pod/[a-z0-9.-]+/[a-z0-9-]+\](?: |$)"));
     }
-    if has_byte(line, b'|') {
+    if !is_plain && has_byte(line, b'|') {
         return split(Kind::Compose, start!(r"[A-Za-z0-9_.@-]+ +\|(?: |$)"));
     }
     None
@@ -92,12 +104,8 @@ pub(crate) fn without_process_id(line: &str) -> Option<&str> {
 }
 
 /// The line without its prefixes.
-pub(crate) fn strip(mut line: &str) -> &str {
-    for _ in 0..MAX_PREFIXES {
-        let Some((_, _, rest)) = first(line) else { break };
-        line = rest;
-    }
-    line
+pub(crate) fn strip(line: &str) -> &str {
+    Line::new(line).bare
 }
 
 /// A line whose prefixes have been found.
@@ -106,11 +114,18 @@ pub(crate) struct Line<'a> {
     pub(crate) raw: &'a str,
     /// What follows the prefixes.
     pub(crate) bare: &'a str,
+    /// Whether it has no tabs, no `|` and no other characters than those of ASCII.
+    pub(crate) is_plain: bool,
 }
 
 impl<'a> Line<'a> {
     pub(crate) fn new(raw: &'a str) -> Self {
-        Line { raw, bare: strip(raw) }
+        let mut line = Line { raw, bare: raw, is_plain: is_plain(raw) };
+        for _ in 0..MAX_PREFIXES {
+            let Some((_, _, rest)) = first_of(line.bare, line.is_plain) else { break };
+            line.bare = rest;
+        }
+        line
     }
 
     pub(crate) fn has_prefix(self) -> bool {
@@ -118,11 +133,12 @@ impl<'a> Line<'a> {
     }
 
     /// Removes the white space around the line, behind which a prefix may appear.
+    #[inline]
     pub(crate) fn trim(self) -> Self {
-        if self.raw.starts_with(char::is_whitespace) {
+        if trim_start(self.raw).len() < self.raw.len() {
             return Line::new(self.raw.trim());
         }
-        Line { raw: self.raw.trim_end(), bare: self.bare.trim_end() }
+        Line { raw: trim_end(self.raw), bare: trim_end(self.bare), ..self }
     }
 
     /// The time with which its prefixes begin.

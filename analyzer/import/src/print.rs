@@ -38,7 +38,7 @@ use crate::prefix::{self, Line};
 use crate::record::Record;
 use crate::rules::Rule;
 use crate::syntax::{self, pretty, structured};
-use crate::text::with_plain_spaces;
+use crate::text::{trim, with_plain_spaces};
 use crate::value::Value;
 use crate::writers::Writers;
 
@@ -61,10 +61,11 @@ pub(crate) fn is_marker(line: &str) -> bool {
 
 /// How the run was stopped from outside, if the line says so. A terminal echoes Ctrl-C as `^C`.
 fn interruption(line: &str) -> Option<String> {
-    let text = line.trim().trim_start_matches("^C");
+    let line = trim(line);
+    let text = without_ctrl_c(line);
     let how = match text {
         "signal: interrupt" | "signal: terminated" | "signal: killed" | "signal: hangup" => text,
-        _ if line.trim_start().starts_with("^C") || line.trim_end().ends_with("^C") => "Ctrl-C",
+        _ if line.starts_with("^C") || line.ends_with("^C") => "Ctrl-C",
         "exit status 0xc000013a" => "Ctrl-C",
         "##[error]The operation was canceled." => "the CI job was canceled",
         _ if text.starts_with("process didn't exit") && text.contains("SIGINT") => "SIGINT",
@@ -74,6 +75,13 @@ fn interruption(line: &str) -> Option<String> {
         }
     };
     Some(format!("the run was interrupted ({how})"))
+}
+
+fn without_ctrl_c(mut line: &str) -> &str {
+    while let Some(rest) = line.strip_prefix("^C") {
+        line = rest;
+    }
+    line
 }
 
 /// Converts the lines of a print log.
@@ -116,7 +124,7 @@ impl PrintLog {
 
     /// Updates the current test, and returns the part of the line that the program printed.
     fn printed<'a>(&mut self, line: Line<'a>, out: &mut Output) -> Line<'a> {
-        let bare = line.bare.trim_start_matches("^C");
+        let bare = without_ctrl_c(line.bare);
         match self.rust_tests.line(bare, &mut self.test, out) {
             Some(rest) => Line::new(rest),
             None if self.harness.line(bare, &mut self.test, out) => Line::new(""),
@@ -301,7 +309,7 @@ impl PrintLog {
 
     /// Converts a line. In the `pretty` format, its `details` follow it.
     fn convert(&mut self, line: Line<'_>, details: &[(u64, String)], out: &mut Output) {
-        let plain = with_plain_spaces(line.raw);
+        let plain = if line.is_plain { line.raw.into() } else { with_plain_spaces(line.raw) };
         let line = if let Cow::Owned(plain) = &plain { Line::new(plain) } else { line };
         if out.interruption.is_none()
             && let Some(how) = interruption(if self.embedded { line.raw } else { line.bare })
@@ -329,8 +337,9 @@ impl PrintLog {
         // Between two tests, the peers of both print under the same ids.
         let is_between_tests = self.harness.is_between_tests() && !self.rust_tests.is_in_test();
         self.memory.enter(self.test.as_deref(), is_between_tests);
-        let rules = out.rules.clone();
-        let mut events = if is_between_tests { Vec::new() } else { self.events(printed.raw, &record, &rules, out) };
+        let may_have_events = !is_between_tests && (!out.rules.is_empty() || meanings::may_be_event(&record));
+        let rules = may_have_events.then(|| out.rules.clone());
+        let mut events = rules.as_ref().map_or(Vec::new(), |rules| self.events(printed.raw, &record, rules, out));
         if self.rust_tests.is_ambiguous() {
             let count = events.len();
             events.retain(|event| event.is("log") || event.has("test") || event.has("cluster"));
@@ -384,7 +393,7 @@ impl LineParser for PrintLog {
         }
         let is_open = (1..=pretty::MAX_DETAILS).contains(&self.pretty.len());
         let is_detail = is_open && pretty::is_detail(line.raw);
-        if !is_detail {
+        if !is_detail && !self.pretty.is_empty() {
             self.finish_pretty(out);
         }
         if is_detail || self.may_be_pretty && pretty::is_first(line.raw) {

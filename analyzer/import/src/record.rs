@@ -2,13 +2,14 @@
 
 use std::borrow::Cow;
 
+use peerscope_format::escape::any_byte;
 use peerscope_format::print::template_of;
 
 use crate::event::Event;
 use crate::fields::Fields;
 use crate::guess;
 use crate::key::{Meaning, means};
-use crate::text::{has_byte, owned};
+use crate::text::{owned, trim_end};
 use crate::time::Stamp;
 use crate::value::Value;
 
@@ -80,7 +81,7 @@ impl<'a> Record<'a> {
 
     /// The message without the fields that are printed after it.
     pub(crate) fn prose(&self) -> &str {
-        self.prose_end.map_or(&self.message, |end| self.message[..end].trim_end())
+        self.prose_end.map_or(&self.message, |end| trim_end(&self.message[..end]))
     }
 
     /// The term in its own fields. Of two, the lower is outdated: it was bound to the logger or to a span.
@@ -113,18 +114,17 @@ impl<'a> Record<'a> {
 
     /// Gives a `log` event the text and the fields of the line, unless it has its own.
     pub(crate) fn add_text<'e>(&'e self, event: &mut Event<'e>) {
-        let mut template = template_of(&self.message);
         // A tab only sets off columns, and would be shown as `\t`.
-        if has_byte(&template, b'\t') {
-            template = template.replace('\t', " ").into();
-        }
+        let is_template = !any_byte(&self.message, |byte| (byte == b'{') | (byte == b'}') | (byte == b'\t'));
+        let template: Cow<'_, str> =
+            if is_template { (*self.message).into() } else { template_of(&self.message).replace('\t', " ").into() };
         event.set_default("msg", Some(template));
         event.set_default_args(&self.fields);
     }
 
     /// Gives `event` the level, the topic and the location of the line, unless it has its own.
     pub(crate) fn add_header<'e>(&'e self, event: &mut Event<'e>) {
-        event.set_default("level", self.level);
+        event.set_default_level(self.level);
         event.set_default("topic", self.own_topic());
         event.set_default("src", self.src.as_deref());
     }

@@ -9,10 +9,11 @@ pub(crate) mod pretty;
 pub(crate) mod structured;
 pub(crate) mod trailing;
 
+use crate::fields::Fields;
 use crate::level::level;
 use crate::prefix::Line;
 use crate::record::Record;
-use crate::text::{location, word};
+use crate::text::{location, trim_start, word};
 use crate::time::Stamp;
 use crate::value::Value;
 use crate::wrapped::Wrapped;
@@ -25,12 +26,9 @@ const MAX_LEADING_TAGS: usize = 3;
 pub(crate) fn parse<'a>(line: Line<'a>, writers: &Writers) -> Record<'a> {
     let Unwrapped { writer, time, rest } = writers.unwrap(line);
     let text = rest.trim();
-    let mut record = match Wrapped::parse(text.raw) {
-        Some(wrapped) => of_wrapped(&wrapped, writers),
-        None => of_printed(text),
-    };
+    let mut record = of_text(text, writers);
     record.has_header = record.level.is_some() || record.time.is_some() && !rest.has_prefix();
-    record.indent = &rest.bare[..rest.bare.len() - rest.bare.trim_start().len()];
+    record.indent = &rest.bare[..rest.bare.len() - trim_start(rest.bare).len()];
     if writer.is_some() {
         // With `--timestamps`, the collector's time follows the name of the container.
         record.time = Stamp::collected(record.time, time.or_else(|| text.added_time()));
@@ -45,6 +43,14 @@ pub(crate) fn parse<'a>(line: Line<'a>, writers: &Writers) -> Record<'a> {
     record
 }
 
+fn of_text<'a>(line: Line<'a>, writers: &Writers) -> Record<'a> {
+    let Some(object) = Fields::of_json(line.raw) else { return of_printed(line) };
+    match Wrapped::of(&object) {
+        Some(wrapped) => of_wrapped(&wrapped, writers),
+        None => structured::of_object(object).unwrap_or_else(|| of_printed(line)),
+    }
+}
+
 fn of_wrapped(wrapped: &Wrapped<'_>, writers: &Writers) -> Record<'static> {
     let mut record = of_printed(Line::new(wrapped.text.trim()));
     record.time = Stamp::collected(record.time, wrapped.time);
@@ -53,15 +59,24 @@ fn of_wrapped(wrapped: &Wrapped<'_>, writers: &Writers) -> Record<'static> {
 }
 
 fn of_printed(line: Line<'_>) -> Record<'_> {
-    of_logger(line)
-        .or_else(|| dslogs::parse(line.raw))
-        .or_else(|| behind_tags(line.raw))
-        .or_else(|| go_log::parse(line))
+    if let Some(record) = of_library(line) {
+        return record;
+    }
+    let start = Stamp::parse(line.raw);
+    let tagged = || if start.is_some() { None } else { dslogs::parse(line.raw).or_else(|| behind_tags(line.raw)) };
+    console::parse_after(line, start)
+        .or_else(tagged)
+        .or_else(|| go_log::parse_after(line, start))
         .unwrap_or_else(|| Record::of_message(line.raw))
 }
 
+/// Parses the formats that do not begin with a time.
+fn of_library(line: Line<'_>) -> Option<Record<'_>> {
+    structured::parse(line.bare).or_else(|| env_logger::parse(line.bare))
+}
+
 fn of_logger(line: Line<'_>) -> Option<Record<'_>> {
-    structured::parse(line.bare).or_else(|| env_logger::parse(line.bare)).or_else(|| console::parse(line))
+    of_library(line).or_else(|| console::parse(line))
 }
 
 /// Parses the record of a logger after a prefix such as `[n1]`, or the `raft_test.go:12:` of `t.Log`.

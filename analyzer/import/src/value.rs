@@ -6,7 +6,7 @@ use std::fmt::{self, Write};
 use peerscope_format::value::{MAX_DEPTH, ValueRef, put_text};
 use peerscope_format::varint::put_u64;
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::text::owned;
 
@@ -41,10 +41,14 @@ impl<'a> Value<'a> {
     /// Interprets printed text as JSON if it is valid, and otherwise as a string. Unwraps Rust's `Some(..)`.
     pub(crate) fn of_printed(text: &'a str) -> Self {
         let text = text.strip_prefix("Some(").and_then(|inner| inner.strip_suffix(')')).unwrap_or(text);
-        // A hash such as `12e4` is not a float.
-        let is_integer = text.trim_start_matches('-').bytes().all(|byte| byte.is_ascii_digit());
-        let may_be_json = is_integer || text.starts_with(['"', '[', '{']) || matches!(text, "true" | "false" | "null");
-        match may_be_json.then(|| Value::parse(text)).flatten() {
+        let parsed = match text.as_bytes() {
+            // A hash such as `12e4` is not a float, and an id such as `007` is not a number.
+            [b'0'] | [b'1'..=b'9', ..] => text.parse().ok().map(Value::U64),
+            [b'"', inner @ .., b'"'] if !inner.iter().copied().any(needs_escape) => Some(text[1..=inner.len()].into()),
+            [b'"' | b'[' | b'{' | b'-', ..] | b"true" | b"false" | b"null" => Value::parse(text),
+            _ => None,
+        };
+        match parsed {
             Some(Value::F64(_)) | None => text.into(),
             Some(value) => value,
         }
@@ -74,22 +78,33 @@ impl<'a> Value<'a> {
     }
 
     /// The value as it is printed: a string has no quotes.
+    #[inline]
     pub(crate) fn text(&self) -> Cow<'_, str> {
         let Value::Text(text) = self else { return serde_json::to_string(self).unwrap_or_default().into() };
         Cow::Borrowed(text)
     }
 
     /// Appends [`Self::text`] to `out`.
+    #[inline]
     pub(crate) fn print(&self, out: &mut String) {
         match self {
-            Value::U64(number) => _ = write!(out, "{number}"),
+            Value::Text(text) => out.push_str(text),
+            Value::U64(number) => out.push_str(itoa::Buffer::new().format(*number)),
+            Value::F64(number) if let Some(number) = serde_json::Number::from_f64(*number) => {
+                _ = write!(out, "{number}")
+            }
             other => out.push_str(&other.text()),
         }
     }
 
     /// The same value, without a copy of its text.
+    #[inline]
     pub(crate) fn lent(&self) -> Value<'_> {
-        self.as_str().map_or_else(|| self.clone(), Value::from)
+        match self {
+            Value::Text(text) => Value::from(&**text),
+            Value::U64(number) => Value::U64(*number),
+            other => other.clone(),
+        }
     }
 
     pub(crate) fn into_owned(self) -> Value<'static> {
@@ -119,7 +134,23 @@ impl<'a> Value<'a> {
     }
 
     /// Appends the value in the self-describing form of the trace format.
+    #[inline]
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Value::Text(text) => {
+                out.push(TEXT_TAG);
+                put_text(out, text);
+            }
+            Value::U64(number) => {
+                out.push(NUMBER_TAG);
+                put_u64(out, *number);
+            }
+            rare => rare.encode_rare(out),
+        }
+    }
+
+    #[inline(never)]
+    fn encode_rare(&self, out: &mut Vec<u8>) {
         match self {
             Value::List(items) => {
                 out.push(LIST_TAG);
@@ -127,17 +158,18 @@ impl<'a> Value<'a> {
                 items.iter().for_each(|item| item.encode(out));
             }
             Value::Map(members) => encode_map(members.iter().map(|(name, value)| (&**name, value)), out),
-            Value::Text(text) => {
-                out.push(TEXT_TAG);
-                put_text(out, text);
-            }
-            Value::U64(number) => peerscope_format::value::Value::U64(*number).encode(out),
             scalar => scalar.as_scalar().unwrap_or(ValueRef::Null).to_value().encode(out),
         }
     }
 }
 
+/// Whether a string of JSON cannot have this byte as it is.
+fn needs_escape(byte: u8) -> bool {
+    matches!(byte, b'"' | b'\\' | ..b' ')
+}
+
 /// See [`peerscope_format::value`].
+const NUMBER_TAG: u8 = 3;
 const TEXT_TAG: u8 = 6;
 const LIST_TAG: u8 = 8;
 const MAP_TAG: u8 = 9;
@@ -152,7 +184,7 @@ pub(crate) fn encode_map<'v>(members: impl ExactSizeIterator<Item = (&'v str, &'
     }
 }
 
-pub(crate) fn owned_pairs(pairs: Pairs<'_>) -> Pairs<'static> {
+fn owned_pairs(pairs: Pairs<'_>) -> Pairs<'static> {
     pairs.into_iter().map(|(name, value)| (owned(name), value.into_owned())).collect()
 }
 
@@ -223,6 +255,7 @@ struct Nested(usize);
 impl<'de> DeserializeSeed<'de> for Nested {
     type Value = Value<'de>;
 
+    #[inline(always)]
     fn deserialize<D: Deserializer<'de>>(self, parser: D) -> Result<Value<'de>, D::Error> {
         if self.0 > MAX_NESTING {
             return Err(D::Error::custom("nested too deeply"));
@@ -275,12 +308,23 @@ impl<'de> Visitor<'de> for Nested {
     }
 
     fn visit_map<M: MapAccess<'de>>(self, mut map: M) -> Result<Value<'de>, M::Error> {
-        /// Enough for most records, so that their list does not grow.
-        const USUAL: usize = 12;
-        let mut members = Vec::with_capacity(if self.0 == 0 { USUAL } else { 0 });
-        while let Some((name, value)) = map.next_entry_seed(Nested(0), Nested(self.0 + 1))? {
-            members.push((name.into_text(), value));
+        let mut members = Vec::new();
+        while let Some(member) = next_member(&mut map, self.0)? {
+            members.push(member);
         }
         Ok(Value::Map(members))
     }
+}
+
+/// Reads a name and a value of a map that is inside `depth` others.
+#[inline(always)]
+pub(crate) fn next_member<'de, M: MapAccess<'de>>(
+    map: &mut M,
+    depth: usize,
+) -> Result<Option<(Cow<'de, str>, Value<'de>)>, M::Error> {
+    #[derive(Deserialize)]
+    struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
+
+    let Some(Name(name)) = map.next_key()? else { return Ok(None) };
+    Ok(Some((name, map.next_value_seed(Nested(depth + 1))?)))
 }

@@ -18,11 +18,10 @@ pub(crate) struct Wrapped<'a> {
 
 impl<'a> Wrapped<'a> {
     pub(crate) fn parse(line: &'a str) -> Option<Self> {
-        let may_be_wrapped = line.starts_with('{') && (line.contains("\"log\":") || line.contains("\"MESSAGE\""));
-        if !may_be_wrapped {
-            return None;
-        }
-        let fields = Fields::of_json(line)?;
+        Wrapped::of(&Fields::of_json(line)?)
+    }
+
+    pub(crate) fn of(fields: &Fields<'a>) -> Option<Self> {
         if fields.contains("kind") || fields.has(Meaning::Level) || fields.has(Meaning::Message) {
             return None;
         }

@@ -28,12 +28,19 @@ const GO_NOTES: &[&str] = &[
 #[derive(Clone, Copy, Debug)]
 pub struct Plumbing {
     is_lab: bool,
+    has_simulator: bool,
 }
 
 impl Plumbing {
     /// This can take one scan of the trace.
     pub fn of(trace: &Trace) -> Plumbing {
-        Plumbing { is_lab: course::is_lab(trace) }
+        let has_simulator = trace.sources().iter().any(|source| source.header.meta("simulated").is_some());
+        Plumbing { is_lab: course::is_lab(trace), has_simulator }
+    }
+
+    /// Whether it may hide any event.
+    pub fn may_hide(self) -> bool {
+        self.is_lab || self.has_simulator
     }
 
     /// Whether `event` is a line that the user's program has logged, or an event of the user's own kind.
@@ -52,7 +59,7 @@ impl Plumbing {
         match event.kind() {
             Some(Kind::Log) => {
                 let is_simulated = || event.trace().source(event.source()).header.meta("simulated").is_some();
-                event.is_of_search() && is_simulated()
+                self.has_simulator && event.is_of_search() && is_simulated()
             }
             // The tester of 2026 controls its peers through one-way messages.
             Some(Kind::MsgSend | Kind::MsgRecv) => self.is_lab,

@@ -257,7 +257,7 @@ fn message_of(facts: &Facts<'_>, event: Event<'_>, news: News) -> String {
         (Some(word), _) => word.to_owned(),
         // Go programs align their lines with tabs, whose escapes would be harder to read.
         (None, Some(Kind::Log)) if is_go(event) => describe_with_arguments(event).replace('\t', " "),
-        (None, None | Some(Kind::Log)) => describe_with_arguments(event),
+        (None, None | Some(Kind::Log)) => describe_with_arguments(event).into(),
         // Its values tell why.
         (None, Some(Kind::Invariant)) if is_violation(event) => log::describe(event),
         (None, Some(_)) => event_text(facts, event.id()),

@@ -239,7 +239,10 @@ fn check_each(
     let mut unreadable = Vec::new();
     let unusable = |error: read::Error| Failure::Input(error.to_string());
     let mut listed = Vec::new();
-    for path in paths {
+    let mut skipped = Vec::new();
+    let paths = read::with_logs(paths, settings.rules(), &mut skipped);
+    input::say(&skipped);
+    for path in &paths {
         match read::files(std::slice::from_ref(path)) {
             Ok(_) => listed.push(path.clone()),
             Err(error) => note_failure(unusable(error), &mut unreadable),

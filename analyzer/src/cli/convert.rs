@@ -44,7 +44,9 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     if from.is_empty() && to.is_file() {
         return Err(Failure::Usage(format!("{} exists; name both <IN> and <OUT>", to.display())));
     }
-    let from = &runs::all(&from)?;
+    let mut skipped = Vec::new();
+    let from = &peerscope_trace::read::with_logs(&runs::all(&from)?, &[], &mut skipped);
+    super::input::say(&skipped);
     let is_stdout = to.as_os_str() == "-";
     let exporter = match format {
         Some(format) => export::by_extension(&Path::new("OUT").with_extension(format)),

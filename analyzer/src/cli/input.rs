@@ -54,7 +54,7 @@ fn with_events(reading: Reading, paths: &[PathBuf]) -> Result<Reading, Failure> 
     Ok(reading)
 }
 
-/// The path for `--follow`.
+/// The path for `stuck --follow`.
 pub(crate) fn followed(paths: &[PathBuf]) -> Result<&Path, Failure> {
     match paths {
         [path] if path.as_os_str() != "-" => Ok(path),

@@ -1,17 +1,12 @@
 //! `peerscope log`: prints the events of a run as lines, or in one column per peer.
 
 mod page;
-mod seen;
 
 use peerscope_detect::facts::Facts;
-use peerscope_report::plumbing::Plumbing;
-use peerscope_report::report::log;
 use peerscope_search::results::Exit;
-use peerscope_trace::model::Trace;
-use peerscope_trace::read::{self, Reading};
+use peerscope_trace::read::{Reading, Stream};
 
 use self::page::Page;
-use self::seen::Seen;
 use super::args::Format;
 use super::args::lines::Lines;
 use super::live::follow;
@@ -22,7 +17,7 @@ const HELP: &str = "\
 Event numbers match those in reports on the same trace. JSON output has one object per line. A `~` marks a time from \
 another machine's clock, aligned using messages; `peerscope info` shows the error bound.
 
-With --follow, events are not numbered. They are buffered for 50 ms to sort them, and later arrivals are marked as late. \
+With --follow, events are not numbered, and one that arrives after a later one is marked as late. \
 Text from a pipe is printed while it arrives.
 
 Examples:
@@ -48,7 +43,7 @@ pub(super) struct Args {
     /// Show only event N and the 10 events before and after it
     #[arg(long, value_name = "N", value_parser = event_number)]
     around: Option<u32>,
-    /// Print the events of a running program, until it exits or you press Ctrl-C
+    /// Print the events of a growing trace or log, until its program exits or you press Ctrl-C
     #[arg(long, conflicts_with = "around")]
     follow: bool,
     /// Also show the simulator's draws, and the locks and tasks of a lab's tester
@@ -80,50 +75,48 @@ pub(super) fn run(args: Args) -> Result<Exit, Failure> {
     let follows_files = args.follow && !reads_pipe;
     // The parts of a run that is being recorded each count their events from 0.
     let mut page = Page::new(selection, &args, !follows_files);
-    if follows_files {
-        let mut print = |part: &Trace| page.print(&Facts::new(part, &[]), &|_| true).map(drop);
-        return follow::log(input::followed(&paths)?, &mut print);
-    }
-
     let settings = input::project_settings();
-    // A script that reads JSON gets the final numbers of the events, unless it asks to follow.
-    let can_print_early = args.format == Format::Text && args.around.is_none() && !needs_later_events;
-    let mut seen = None;
-    let mut has_printed = false;
-    if reads_pipe && (args.follow || can_print_early) {
-        read::watch_stdin(settings.rules(), &mut |so_far| {
-            let news = seen.get_or_insert_with(Seen::default).news(so_far);
-            has_printed |= page.print(&Facts::new(so_far, &[]), &|event| news[event.id().0 as usize])?;
-            Ok(())
-        })?;
+    if follows_files {
+        return follow::log(&paths, settings.rules(), &mut |part| page.print(&Facts::new(part, &[])));
     }
 
-    let Reading { trace, problems, .. } = input::open_with(&paths, &settings)?;
-    if let Some(around) = args.around.filter(|around| *around as usize >= trace.len()) {
-        let count = trace.len();
-        return Err(Failure::Usage(format!("no event {around}: the trace has {count} events, numbered from 0")));
+    // Events of JSON Lines may be sorted at the end. A script gets their final numbers, unless it asks to follow.
+    let waits_for_end = reads_pipe && args.format == Format::Json && !args.follow;
+    let can_print_early = args.around.is_none() && !needs_later_events && !waits_for_end;
+    let stream = match &paths[..] {
+        [path] if can_print_early => Stream::open(path, settings.rules()),
+        _ => None,
+    };
+    match stream {
+        Some(stream) => print_parts(stream, &mut page)?,
+        None => print_whole(&input::open_with(&paths, &settings)?, args.around, &mut page)?,
     }
-    let facts = Facts::new(&trace, &problems);
-    let news = seen.map(|mut seen| seen.news(&trace));
-    has_printed |= page.print(&facts, &|event| news.as_ref().is_none_or(|news| news[event.id().0 as usize]))?;
-    input::say(&notes(&page, &facts, has_printed, args.prints));
-    input::mention(&trace, &problems);
     Ok(Exit::Clean)
 }
 
-/// Says why nothing was printed, and what was hidden.
-fn notes(page: &Page, facts: &Facts<'_>, has_printed: bool, is_short: bool) -> Vec<String> {
-    let trace = facts.trace();
-    let selection = &page.selection;
-    let mut notes = if has_printed { log::misses(trace, &selection.options) } else { selection.misses(facts) };
-    if notes.is_empty() && !has_printed && (selection.is_own || is_short) {
-        notes.push("no line of the program itself matches".into());
-    }
-    if page.hides_plumbing {
-        let plumbing = Plumbing::of(trace);
-        if trace.events().any(|event| plumbing.hides(event)) {
-            notes.push("events of the simulator and the tester are hidden; --all shows them".into());
+fn print_parts(stream: Stream, page: &mut Page) -> Result<(), Failure> {
+    let mut notes = Vec::new();
+    for part in stream {
+        let Reading { trace, problems, notes: own } = part.map_err(|error| Failure::Input(error.to_string()))?;
+        page.print(&Facts::new(&trace, &problems))?;
+        input::mention(&trace, &problems);
+        for note in own {
+            if !notes.contains(&note) {
+                notes.push(note);
+            }
         }
     }
-    notes
+    input::say(&[notes, page.notes()].concat());
+    Ok(())
+}
+
+fn print_whole(Reading { trace, problems, .. }: &Reading, around: Option<u32>, page: &mut Page) -> Result<(), Failure> {
+    if let Some(around) = around.filter(|around| *around as usize >= trace.len()) {
+        let count = trace.len();
+        return Err(Failure::Usage(format!("no event {around}: the trace has {count} events, numbered from 0")));
+    }
+    page.print(&Facts::new(trace, problems))?;
+    input::say(&page.notes());
+    input::mention(trace, problems);
+    Ok(())
 }

@@ -14,7 +14,7 @@ use super::{Failure, input, progress};
 /// The arguments of a command that reads one run.
 #[derive(clap::Args)]
 pub(super) struct Traces {
-    /// Traces, logs, directories of traces, `-` for stdin, or the number of a bug; several are merged into one run [default:
+    /// Traces, logs, directories of either, `-` for stdin, or the number of a bug; several are merged into one run [default:
     /// the latest run]
     #[arg(value_name = "RUN")]
     paths: Vec<PathBuf>,

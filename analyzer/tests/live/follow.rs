@@ -77,10 +77,23 @@ fn ctrl_c_stops_following() {
 }
 
 #[test]
-fn only_native_traces_can_be_followed() {
+fn a_log_is_printed_while_it_grows() {
     let stage = Stage::new();
-    std::fs::write(stage.path("run.jsonl"), "{\"peerscope\":1,\"unit\":\"ns\"}\n").expect("a file");
-    let (status, printed) = Running::start(stage.peerscope(&["log", "--follow", "run.jsonl"])).ends();
+    let mut log = std::fs::File::create(stage.path("raft.log")).expect("a file");
+    let mut follower = Running::start(stage.peerscope(&["log", "--follow", "raft.log"]));
+    for word in ["first", "second"] {
+        std::io::Write::write_all(&mut log, format!("2026/03/02 10:00:00 S1 {word}\n").as_bytes()).expect("written");
+        follower.reads_until(&format!("S1 {word}"));
+    }
+    follower.send(libc::SIGINT);
+    assert_eq!(follower.ends(), (0, String::new()));
+}
+
+#[test]
+fn a_compressed_log_cannot_be_followed() {
+    let stage = Stage::new();
+    std::fs::write(stage.path("raft.log.gz"), b"\x1f\x8b\x08").expect("a file");
+    let (status, printed) = Running::start(stage.peerscope(&["log", "--follow", "raft.log.gz"])).ends();
     assert_eq!(status, 2);
-    assert!(printed.contains("only native traces (.pscope) can be followed"), "{printed}");
+    assert!(printed.contains("cannot be followed: expected a trace or a log that is not compressed"), "{printed}");
 }

@@ -16,6 +16,7 @@ mod growth;
 mod import;
 mod listing;
 mod lives;
+mod logs;
 mod merge;
 mod of_test;
 mod outline;
@@ -26,6 +27,7 @@ mod progress;
 mod runs;
 mod scan;
 mod slots;
+mod stream;
 mod tail;
 #[cfg(test)]
 mod tests;
@@ -42,6 +44,7 @@ pub use self::follow::{Follow, Writers};
 pub use self::growth::{Grown, Growth};
 use self::import::Siblings;
 pub use self::listing::{RunFiles, list_runs};
+pub use self::logs::with_logs;
 pub use self::of_test::{OfTest, Own};
 pub use self::outline::Outline;
 pub use self::outline::outline_of_images;
@@ -50,6 +53,7 @@ pub use self::progress::{Progress, Stage};
 pub use self::runs::meant::{Meant, files_at, may_restart, open_meant, others_of_its_run};
 use self::scan::Scan;
 pub use self::slots::slots;
+pub use self::stream::Stream;
 use crate::model::Trace;
 
 /// A trace with the diagnostics from reading it.
@@ -172,10 +176,9 @@ pub fn open_with(
     notes.extend(clusters::separate(files.iter_mut().map(|(_, file)| file)));
     let has_clocks = |image: &Image| image.header.meta("imported") == Some(&peerscope_import::VECTOR_CLOCKS.into());
     let are_vector_clocks = files.iter().all(|(_, file)| has_clocks(&file.image));
-    let starts: Vec<_> = files.iter().map(|(_, file)| clocks::moment(&file.image.header)).collect();
+    let starts = clocks::begins_of_headers(files.iter().map(|(_, file)| &file.image.header));
     let offsets = parts::offsets(&Vec::from_iter(files.iter().map(|(_, file)| &file.image)));
-    let begins =
-        std::iter::zip(clocks::begins_of(&starts), offsets).map(|(begin, offset)| begin.saturating_add(offset));
+    let begins = std::iter::zip(starts, offsets).map(|(begin, offset)| begin.saturating_add(offset));
     let unread: Vec<_> = std::iter::zip(files, begins)
         .map(|((input, file), begin_ns)| {
             // Opening a pipe again would block.
@@ -240,21 +243,11 @@ pub fn image_with(path: &Path, rules: &[Rule]) -> Result<(Image, Vec<wire::Probl
 /// Builds a trace from files that are already in memory. Each image comes with its file name.
 pub fn from_images(images: impl IntoIterator<Item = (String, Image)>) -> (Trace, Vec<Problem>) {
     let images: Vec<(String, Image)> = images.into_iter().collect();
-    let starts: Vec<_> = images.iter().map(|(_, image)| clocks::moment(&image.header)).collect();
-    let begins = clocks::begins_of(&starts);
+    let begins = clocks::begins_of_headers(images.iter().map(|(_, image)| &image.header));
     let files = images.into_iter().zip(begins);
     let files = files.map(|((name, image), begin_ns)| Unread::new(name, image, Vec::new(), begin_ns));
     let Reading { trace, problems, .. } = gathered(Scan::new(), files);
     (trace, problems)
-}
-
-/// Reads standard input to its end, so that `-` can then be opened. If it takes a while and is text, `grown` gets the
-/// whole trace so far whenever there are new lines.
-///
-/// # Errors
-/// The first error of `grown`.
-pub fn watch_stdin(rules: &[Rule], grown: &mut dyn FnMut(&Trace) -> std::io::Result<()>) -> std::io::Result<()> {
-    import::pipe::watch_stdin(rules, &mut |image| grown(&from_images([("-".to_owned(), image)]).0))
 }
 
 fn gathered(mut scan: Scan, files: impl Iterator<Item = Unread>) -> Reading {

@@ -3,11 +3,39 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
+/// Whether any byte of `text` passes `test`. Unlike `Iterator::any`, it tests many bytes with one instruction.
+#[inline(always)]
+pub fn any_byte(text: &str, test: impl Fn(u8) -> bool) -> bool {
+    let Some(last) = text.as_bytes().last_chunk::<16>() else { return text.bytes().any(&test) };
+    for chunk in text.as_bytes().as_chunks::<16>().0 {
+        if any_of(chunk, &test) {
+            return true;
+        }
+    }
+    any_of(last, &test)
+}
+
+#[inline(always)]
+fn any_of(bytes: &[u8; 16], test: &impl Fn(u8) -> bool) -> bool {
+    let mut found = false;
+    for byte in bytes {
+        found |= test(*byte);
+    }
+    found
+}
+
+/// Whether `byte` is a space or a visible character of ASCII.
+#[inline(always)]
+pub fn is_printable(byte: u8) -> bool {
+    (b' '..=b'~').contains(&byte)
+}
+
 /// Replaces each terminal control character and invisible character in `text` with its escape (`\n`, `\u{1b}`).
 ///
 /// Backslashes are not escaped, so the result is for display and cannot be parsed back.
 pub fn escape(text: &str) -> Cow<'_, str> {
-    if !text.contains(is_unsafe) {
+    let is_plain = !any_byte(text, |byte| !is_printable(byte));
+    if is_plain || !text.contains(is_unsafe) {
         return Cow::Borrowed(text);
     }
     let mut safe = String::with_capacity(text.len() + 8);

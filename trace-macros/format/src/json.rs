@@ -40,5 +40,5 @@ mod write;
 
 #[doc(hidden)]
 pub use builder::Builder;
-pub use read::{MAX_LINE, is_trace, read};
+pub use read::{MAX_LINE, Reader, is_trace, read};
 pub use write::LineWriter;

@@ -55,9 +55,12 @@ pub fn term_of(value: ValueRef<'_>) -> Option<u64> {
 
 /// Returns the template that reads as `text`. The `msg` of a line is a template, so finished text needs its braces doubled.
 pub fn template_of(text: &str) -> Cow<'_, str> {
-    // Unlike a search that stops at the first brace, this loop is vectorized.
-    let has_braces = text.bytes().fold(false, |found, byte| found | matches!(byte, b'{' | b'}'));
-    if has_braces { text.replace('{', "{{").replace('}', "}}").into() } else { text.into() }
+    if has_braces(text) { text.replace('{', "{{").replace('}', "}}").into() } else { text.into() }
+}
+
+/// Whether a template differs from its text.
+fn has_braces(text: &str) -> bool {
+    crate::escape::any_byte(text, |byte| (byte == b'{') | (byte == b'}'))
 }
 
 /// One line to print.
@@ -83,12 +86,15 @@ impl<'a> Line<'a> {
     /// Appends `t3`, or `t3/4` for either term, or `t3?` for a guess, or nothing.
     pub fn push_term(&self, out: &mut String) {
         if let Some(term) = self.term {
-            // Writing to a `String` cannot fail.
-            let _ = write!(out, "t{term}");
+            out.push('t');
+            push_number(term, out);
             if let Some(next) = self.next_term {
-                let _ = write!(out, "/{next}");
+                out.push('/');
+                push_number(next, out);
             }
-            out.extend(self.is_term_guessed.then_some('?'));
+            if self.is_term_guessed {
+                out.push('?');
+            }
         }
     }
 
@@ -96,6 +102,14 @@ impl<'a> Line<'a> {
     pub fn shown_topic(&self) -> Option<&'a str> {
         self.topic.filter(|topic| !topic.is_empty() && *topic != DEFAULT_TOPIC)
     }
+}
+
+/// For the small numbers of terms, this is several times faster than `write!`.
+fn push_number(number: u64, out: &mut String) {
+    if number >= 10 {
+        push_number(number / 10, out);
+    }
+    out.push(char::from(b'0' + (number % 10) as u8));
 }
 
 /// A time in ns since the start of the run, shown as seconds with three decimals.

@@ -35,6 +35,8 @@ pub struct ResolvedShape {
     stored: Box<[Encoding]>,
     /// The source line, if it is a constant.
     src: Option<Box<str>>,
+    /// A bit for each common field that it has.
+    commons: u8,
 }
 
 /// One step in decoding a record's own fields.
@@ -116,7 +118,15 @@ impl ResolvedShape {
             let constant @ Encoding::Const(_) = &shape.fields[place].encoding else { return None };
             <&str>::from_value(constant.decode(&mut Cursor::new(&[]), &Strings::default()).ok()?).map(Box::from)
         });
-        ResolvedShape { shape, kind, slots, steps, stored, src }
+        let bit_of = |slot: &Slot| if let Slot::Common(common) = slot { 1 << *common as u8 } else { 0 };
+        let commons = slots.iter().fold(0, |bits, slot| bits | bit_of(slot));
+        ResolvedShape { shape, kind, slots, steps, stored, src, commons }
+    }
+
+    /// Whether its records have this common field.
+    #[inline]
+    pub fn has_common(&self, common: Common) -> bool {
+        self.commons & 1 << common as u8 != 0
     }
 
     /// Advances `cursor` past one record's values, and validates them.
@@ -183,6 +193,7 @@ impl<'a> Record<'a> {
     }
 
     /// The first field called `name`. Faster than searching [`Record::fields`], because it decodes no other.
+    #[inline]
     pub fn field(&self, name: &str) -> Option<ValueRef<'a>> {
         self.nth(self.shape.shape.fields.iter().position(|field| *field.name == *name)?)
     }
@@ -225,6 +236,7 @@ impl<'a> Record<'a> {
         self.shape.shape.fields[place].encoding.decode(cursor, self.strings)
     }
 
+    #[inline]
     fn skip(&self, cursor: &mut Cursor<'a>, place: usize) -> Result<(), Corrupt> {
         self.shape.shape.fields[place].encoding.pass(cursor, self.strings)
     }

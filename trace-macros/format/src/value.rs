@@ -434,7 +434,11 @@ impl Encoding {
     /// Moves over one value of this encoding that has been validated.
     #[inline]
     pub(crate) fn pass(&self, cursor: &mut Cursor<'_>, strings: &Strings) -> Result<(), Corrupt> {
-        if let Encoding::Any = self { pass(cursor, strings, 0) } else { self.skip(cursor, strings) }
+        match self {
+            Encoding::Any => pass(cursor, strings, 0),
+            Encoding::Text => cursor.text_bytes().map(drop),
+            other => other.skip(cursor, strings),
+        }
     }
 }
 

@@ -156,12 +156,14 @@ impl<'a> Cursor<'a> {
 /// The same as `bytes.is_ascii()`, which checks a short text one byte at a time.
 #[inline]
 fn is_ascii(bytes: &[u8]) -> bool {
-    let (words, rest) = bytes.as_chunks::<4>();
-    let last = match bytes.last_chunk() {
-        Some(last) => u32::from_le_bytes(*last),
-        None => rest.iter().fold(0, |bits, byte| bits | u32::from(*byte)),
-    };
-    words.iter().fold(last, |bits, word| bits | u32::from_le_bytes(*word)) & 0x8080_8080 == 0
+    if let Some(last) = bytes.last_chunk::<8>() {
+        let words = bytes.as_chunks::<8>().0.iter().map(|word| u64::from_le_bytes(*word));
+        return words.fold(u64::from_le_bytes(*last), |bits, word| bits | word) & 0x8080_8080_8080_8080 == 0;
+    }
+    match bytes.first_chunk().zip(bytes.last_chunk()) {
+        Some((first, last)) => (u32::from_le_bytes(*first) | u32::from_le_bytes(*last)) & 0x8080_8080 == 0,
+        None => bytes.iter().all(u8::is_ascii),
+    }
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use peerscope_trace::read::{self, Outline};
 use crate::data::run::Run;
 use crate::data::scene::Scene;
 use crate::input::memory;
-use crate::input::{folder, remedy, replay, twin};
+use crate::input::{remedy, replay, twin};
 use crate::time::axis::Axis;
 
 #[cfg(test)]
@@ -198,13 +198,12 @@ impl Job {
         };
         notes.extend(settings.notes());
         let progress = &self.shared.reading;
-        let files = folder::with_logs(&paths, &mut notes);
         let reading = match outline {
-            true => read::open_meant(&files, settings.rules(), progress, Some(&mut |outline| self.outline(outline))),
-            false => read::open_meant(&files, settings.rules(), progress, None),
+            true => read::open_meant(&paths, settings.rules(), progress, Some(&mut |outline| self.outline(outline))),
+            false => read::open_meant(&paths, settings.rules(), progress, None),
         };
         let read::Meant { reading, .. } = reading.map_err(|error| {
-            let mut unreadable = files.iter().filter_map(|path| remedy::check_readable(path).err());
+            let mut unreadable = paths.iter().filter_map(|path| remedy::check_readable(path).err());
             unreadable.next().unwrap_or_else(|| error.to_string())
         })?;
         // Dropping the `Loading` stops the read, but the read may already have finished by then.
@@ -218,7 +217,7 @@ impl Job {
         run.explained = twin::cause(&paths, &mut notes);
         run.compared = match passing {
             [] => twin::of_flaky(&run, &mut notes),
-            _ => Some(twin::requested(&folder::with_logs(passing, &mut notes), &run, &settings, progress)?),
+            _ => Some(twin::requested(passing, &run, &settings, progress)?),
         };
         let notes = reading.notes.iter().chain(&notes).map(|note| one_line(note)).collect();
         run.options = Options { source_root: folder, ..settings.options };

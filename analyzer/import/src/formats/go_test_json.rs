@@ -156,7 +156,7 @@ impl Package {
         log.test = test.as_ref().map(|test| test.id.clone());
         log.has_parallel_tests = self.parallel.overlap();
         self.reports.test.clone_from(&log.test);
-        if line.is_empty() || self.reports.line(whole.bare, out) {
+        if line.is_empty() || self.reports.line(whole, out) {
             return;
         }
         if let Some(test) = test.filter(|test| !test.is_message_final)

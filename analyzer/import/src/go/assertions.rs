@@ -4,6 +4,7 @@
 
 use super::stack::{self, Code, Frame};
 use crate::prefix::Line;
+use crate::text::trim;
 
 const PANIC: &str = "test panicked:";
 const TRACE: &str = "Error Trace:";
@@ -14,9 +15,10 @@ const MAX_MESSAGE: usize = 1000;
 
 /// Splits an indented `FILE:LINE: MESSAGE`, as package testing prints it.
 pub(crate) fn message(line: &str) -> Option<(&str, &str)> {
-    let line = line.starts_with([' ', '\t']).then_some(line.trim())?;
-    let (src, text) = line.split_once(": ").or_else(|| Some((line.strip_suffix(':')?, "")))?;
-    Some((stack::location(src)?, text))
+    let line = trim(line.strip_prefix([' ', '\t'])?);
+    let ends_source = |at: &usize| matches!(line.as_bytes()[at + 1..], [] | [b' ', ..]);
+    let end = memchr::memchr_iter(b':', line.as_bytes()).find(ends_source)?;
+    Some((stack::location(&line[..end])?, line.get(end + ": ".len()..).unwrap_or_default()))
 }
 
 /// Whether a message reports a failure, and so outranks what the test logs afterwards. The output of `t.Error` looks like

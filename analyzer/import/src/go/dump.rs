@@ -11,6 +11,7 @@ use serde_json::json;
 use super::profile;
 use super::stack::{self, Code, Frame};
 use crate::output::Output;
+use crate::text::trim;
 
 /// The topic of the `log` event that describes one goroutine of a dump.
 pub const GOROUTINE_TOPIC: &str = "goroutine";
@@ -19,6 +20,7 @@ pub const GOROUTINE_TOPIC: &str = "goroutine";
 const MAX_FRAMES: usize = 200;
 /// How many lines may separate a cause from its first goroutine.
 const MAX_PREAMBLE: u64 = 200;
+pub(super) const QUIT: &str = "SIGQUIT: quit";
 const TIMEOUT: &str = "panic: test timed out";
 /// The first line of a panic whose message starts with a line break.
 const UNSTATED: &str = "panic:";
@@ -57,7 +59,7 @@ struct Goroutine {
 impl Goroutine {
     /// Parses `goroutine 7 gp=0x1 m=nil [chan receive, 9 minutes] {peer: 1}:`. Go 1.26 prints the labels inside the brackets.
     fn parse(line: &str) -> Option<Goroutine> {
-        let (id, rest) = line.trim().strip_prefix("goroutine ")?.strip_suffix(':')?.split_once(" [")?;
+        let (id, rest) = trim(line).strip_prefix("goroutine ")?.strip_suffix(':')?.split_once(" [")?;
         let status = match rest.split_once("] {").filter(|_| rest.ends_with('}')) {
             Some((status, _)) => status,
             None => rest.strip_suffix(']')?,
@@ -123,11 +125,15 @@ pub(crate) struct Dumps {
 }
 
 impl Dumps {
+    pub(super) fn is_open(&self) -> bool {
+        self.goroutine.is_some() || self.dump.cause.is_some() || self.dump.profile.is_some()
+    }
+
     pub(super) fn line(&mut self, raw: &str, test: Option<&str>, out: &mut Output) -> bool {
-        let (line, number) = (raw.trim(), out.line());
+        let (line, number) = (trim(raw), out.line());
         let new = |cause| Dump { line: number, cause, test: test.map(str::to_owned), ..Dump::default() };
         // A terminal echoes Ctrl-\ in front of the signal.
-        let cause = if line.ends_with("SIGQUIT: quit") { "SIGQUIT: quit" } else { line };
+        let cause = if line.ends_with(QUIT) { QUIT } else { line };
         if self.profile_line(line, out) {
             return true;
         }

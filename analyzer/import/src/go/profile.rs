@@ -2,6 +2,7 @@
 //! number of goroutines that have it.
 
 use super::stack::{self, Frame};
+use crate::text::trim;
 
 #[derive(Clone, Copy)]
 pub(super) struct Header {
@@ -11,7 +12,7 @@ pub(super) struct Header {
 
 /// Parses `goroutine profile: total 43`.
 pub(super) fn header(line: &str) -> Option<Header> {
-    let (name, total) = line.trim().strip_prefix("goroutine")?.split_once(" profile: total ")?;
+    let (name, total) = trim(line).strip_prefix("goroutine")?.split_once(" profile: total ")?;
     matches!(name, "" | "leak").then_some(Header { total: total.parse().ok()?, has_only_leaks: name == "leak" })
 }
 

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::stack::{self, Frame};
 use crate::output::Output;
+use crate::text::trim;
 
 /// The topic of accesses that come from a race report.
 pub const RACE_TOPIC: &str = "go-race";
@@ -15,7 +16,7 @@ pub const RACE_TOPIC: &str = "go-race";
 const MAX_REPORT: usize = 1 << 20;
 
 pub(crate) fn is_header(line: &str) -> bool {
-    line.trim() == "WARNING: DATA RACE"
+    trim(line) == "WARNING: DATA RACE"
 }
 
 /// Parses a line such as `Previous write at 0x1234 by goroutine 8:` into an event kind and an address.
@@ -75,8 +76,12 @@ pub(super) struct Races {
 }
 
 impl Races {
+    pub(super) fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
     pub(super) fn line(&mut self, line: &str, test: Option<&str>, out: &mut Output) -> bool {
-        let line = line.trim();
+        let line = trim(line);
         if is_header(line) || line == "==================" {
             self.finish(test, out);
             self.open = is_header(line).then(|| (out.line(), String::new()));

@@ -34,6 +34,10 @@ pub(super) fn is_call(line: &str) -> bool {
 
 /// Extracts `FILE:LINE` from the second line of a frame.
 pub(super) fn location(line: &str) -> Option<&str> {
+    // It ends with a line number or an address. Most lines do not, and the searches below are slow.
+    if !line.ends_with(|last: char| last.is_ascii_hexdigit()) || !crate::text::has_byte(line, b':') {
+        return None;
+    }
     let src = line.split(" +0x").next()?.split(" fp=").next()?;
     let (file, number) = src.rsplit_once(':')?;
     let is_source = src.len() < line.len() || [".go", ".s", ">"].iter().any(|end| file.ends_with(end));

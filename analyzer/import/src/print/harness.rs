@@ -4,13 +4,15 @@
 //! whereas `go::test_output` reads exactly what Go prints.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::LazyLock;
 
+use memchr::memmem::Finder;
 use serde_json::{Value, json};
 
 use super::doubts::ParallelTests;
 use crate::go::assertions;
 use crate::output::Output;
-use crate::text::{location, word};
+use crate::text::{leading, location, word};
 
 /// Longer names are not those of tests. Every event repeats the name of its test.
 pub(super) const MAX_NAME: usize = 300;
@@ -34,8 +36,23 @@ enum Marker<'a> {
     SuiteEnd(bool),
 }
 
+/// Splits off the first word of a line, if a test runner's line may begin with it. That of most records rules this out.
+#[inline]
+pub(super) fn first_of_marker(line: &str) -> Option<(&str, &str)> {
+    let line = line.trim_ascii_start();
+    let length = leading(line, |byte| byte.is_ascii_alphabetic() || matches!(byte, b'=' | b'-' | b'.' | b':'));
+    matches!(line.as_bytes()[length..], [] | [b' ' | b'\t', ..]).then(|| word(line))
+}
+
+/// Whether a line may tell why the program has ended.
+fn names_cause(line: &str) -> bool {
+    static COLON: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new(": "));
+    let is_cause = |text: &str| ["panic", "fatal error", "Fatal", "apply error"].iter().any(|it| text.ends_with(it));
+    COLON.find_iter(line.as_bytes()).any(|at| is_cause(&line[..at]))
+}
+
 fn marker(line: &str) -> Option<Marker<'_>> {
-    let (first, rest) = word(line);
+    let (first, rest) = first_of_marker(line)?;
     if !matches!(first, "===" | "---" | "..." | "Test" | "Test:" | "ok" | "FAIL") {
         return None;
     }
@@ -149,10 +166,15 @@ impl Harness {
     /// Updates `test`, and returns whether the line is the harness's and not the program's.
     pub(super) fn line(&mut self, line: &str, test: &mut Option<String>, out: &mut Output) -> bool {
         let is_assertion = line.starts_with([' ', '\t']) && location(word(line).0).is_some();
-        if is_assertion || ["panic: ", "fatal error: ", "Fatal: ", "apply error: "].iter().any(|&s| line.contains(s)) {
+        if is_assertion || names_cause(line) {
             self.note_reason(line, is_assertion, test);
         }
         let marker = marker(line);
+        let is_result = matches!(marker, Some(Marker::SuiteEnd(_))) || line == "PASS" || line == "FAIL";
+        let is_failure_open = self.pending.is_some() || !self.parents.is_empty();
+        if marker.is_none() && !is_result && !is_failure_open {
+            return false;
+        }
         match marker {
             Some(Marker::Run(_)) => self.is_in_summary = false,
             Some(Marker::Summary(_)) => self.is_in_summary = true,
@@ -190,7 +212,6 @@ impl Harness {
             Some(_) => out.exit = None,
             None => {}
         }
-        let is_result = matches!(marker, Some(Marker::SuiteEnd(_))) || line == "PASS" || line == "FAIL";
         if is_result {
             out.has_unnamed_tests = self.runs.0.is_empty();
         }

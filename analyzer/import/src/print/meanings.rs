@@ -58,7 +58,7 @@ pub(super) enum Named {
 
 /// Whether the fields of a line may describe an event. Most lines have none of these.
 pub(super) fn may_be_event(record: &Record<'_>) -> bool {
-    record.fields.iter().any(|(name, _)| name == "kind" || name == "voted_for") || record.fields.has(Meaning::Role)
+    record.fields.contains("kind") || record.fields.contains("voted_for") || record.fields.has(Meaning::Role)
 }
 
 /// The events that a line's own fields describe. A span's role or term may be out of date, and is not used.

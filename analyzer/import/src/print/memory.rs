@@ -1,16 +1,16 @@
 //! What each peer has logged so far: its term, which lasts until a later line changes it, and its role and vote.
 
-use std::collections::BTreeMap;
+use rustc_hash::FxHashMap;
 
 use crate::event::Event;
-use crate::value::{Pairs, Value};
+use crate::value::Pairs;
 
 #[derive(Default)]
 pub(crate) struct Memory {
     /// The current test, and whether it has ended. The next one has new peers with the same ids.
     period: (Option<String>, bool),
     /// The places in `peers`, by the encoded id and scope.
-    places: BTreeMap<Vec<u8>, usize>,
+    places: FxHashMap<Vec<u8>, usize>,
     peers: Vec<Peer>,
     key: Vec<u8>,
 }
@@ -39,8 +39,11 @@ impl Memory {
     fn peer(&mut self, event: &Event<'_>) -> Option<&mut Peer> {
         self.key.clear();
         event.get("peer")?.encode(&mut self.key);
-        for name in ["cluster", "inc", "test"] {
-            event.get(name).unwrap_or(&Value::Null).encode(&mut self.key);
+        for scope in [event.get("cluster"), event.get("inc"), event.get("test")] {
+            match scope {
+                Some(scope) => scope.encode(&mut self.key),
+                None => self.key.push(0),
+            }
         }
         let place = self.places.get(&self.key).copied().unwrap_or(self.peers.len());
         if place == self.peers.len() {

@@ -37,6 +37,9 @@ impl Usage {
 
     /// Gives a plain log line its scope: that of its spans, and the fields that are bound to the logger.
     pub(super) fn add_scope<'r>(&self, record: &'r Record<'_>, event: &mut Event<'r>) {
+        if self.bound.is_empty() && record.context.is_empty() {
+            return;
+        }
         for (name, meaning) in SCOPE {
             if self.bound.contains(&meaning) || record.context.find(meaning).is_some() {
                 event.set_default(name, meanings::in_scope(record, meaning).map(Value::lent));

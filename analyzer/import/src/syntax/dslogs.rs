@@ -3,15 +3,19 @@
 
 use crate::level::level;
 use crate::record::Record;
-use crate::text::word;
+use crate::text::{leading, word};
 use crate::time::Stamp;
 
 /// The first column counts tenths of a millisecond.
 const TICK: u64 = 100_000;
 
 pub(crate) fn parse(line: &str) -> Option<Record<'_>> {
+    let digits = leading(line, |byte| byte.is_ascii_digit());
+    if !(6..=10).contains(&digits) {
+        return None;
+    }
     let (ticks, mut message) = word(line);
-    let ticks: u64 = ticks.parse().ok().filter(|_| (6..=10).contains(&ticks.len()))?;
+    let ticks: u64 = ticks.parse().ok()?;
     let (first, after_first) = word(message);
     let (second, after_second) = word(after_first);
     let mut topic = None;

@@ -10,18 +10,24 @@ use peerscope_format::vocabulary::Kind;
 use crate::fields::Fields;
 use crate::key::{Meaning, means};
 use crate::record::Record;
-use crate::text::{location, part_of, token};
+use crate::text::{location, part_of, token, trim, trim_end};
 use crate::time::{self, Stamp};
 use crate::value::Value;
 use crate::{level, prefix};
 
 /// Parses a line without the prefix of a collector.
 pub(super) fn parse(line: &str) -> Option<Record<'_>> {
-    let Some(object) = Fields::of_json(line) else { return record(pairs(line)?) };
+    match Fields::of_json(line) {
+        Some(object) => of_object(object),
+        None => record(pairs(line)?),
+    }
+}
+
+pub(super) fn of_object(object: Fields<'_>) -> Option<Record<'_>> {
     // zerolog may leave out all but a level or a time. That does not make a file a log, but is a record in one.
-    let has_level = object.get("level").and_then(Value::as_str).and_then(level::level).is_some();
+    let has_level = || object.get("level").and_then(Value::as_str).and_then(level::level).is_some();
     let has_date = || object.get("time").and_then(timestamp).is_some_and(|stamp| time::is_date(stamp.nanos));
-    let min_parts = if has_level || has_date() { 1 } else { 2 };
+    let min_parts = if !object.has(Meaning::Message) && (has_level() || has_date()) { 1 } else { 2 };
     record_with(object, min_parts)
 }
 
@@ -59,9 +65,10 @@ pub(crate) fn is_tracing_record(line: &str) -> bool {
 
 /// Whether `tracing` wrote an object. For the other libraries, `target` and `fields` are fields of the program.
 fn has_shape_of_tracing(object: &Fields<'_>) -> bool {
-    let has_own_names = object.iter().any(|field| {
-        matches!(field, ("fields" | "span", Value::Map(_)) | ("target", Value::Text(_)) | ("spans", Value::List(_)))
-    });
+    let has_own_names = matches!(object.get("fields"), Some(Value::Map(_)))
+        || matches!(object.get("span"), Some(Value::Map(_)))
+        || matches!(object.get("spans"), Some(Value::List(_)))
+        || matches!(object.get("target"), Some(Value::Text(_)));
     if !has_own_names {
         return false;
     }
@@ -96,16 +103,14 @@ fn is_trace_event(object: &Fields<'_>) -> bool {
 
 /// Parses a line that has nothing but `key=value` pairs. A value with a space is in double quotes.
 fn pairs(line: &str) -> Option<Fields<'_>> {
-    /// Enough for most records, so that their list does not grow.
-    const USUAL: usize = 12;
-    let mut rest = line.trim();
+    let mut rest = trim(line);
     let mut pairs = None;
     while !rest.is_empty() {
-        let (name, after_name) = token(rest, |c| c == '=' || c.is_whitespace())?;
-        let (value, after_value) = token(after_name.strip_prefix('=')?, char::is_whitespace)?;
+        let (name, after_name) = token(rest, |byte| byte == b'=' || byte.is_ascii_whitespace())?;
+        let (value, after_value) = token(after_name.strip_prefix('=')?, |byte| byte.is_ascii_whitespace())?;
         let name = if name.starts_with('"') { Value::of_printed(name).into_text() } else { name.into() };
-        pairs.get_or_insert_with(|| Fields::with_capacity(USUAL)).add(name, Value::of_printed(value));
-        rest = after_value.trim_start();
+        pairs.get_or_insert_with(Fields::with_room).add(name, Value::of_printed(value));
+        rest = after_value.trim_ascii_start();
     }
     pairs
 }
@@ -141,7 +146,7 @@ fn record_with(mut fields: Fields<'_>, min_parts: usize) -> Option<Record<'_>> {
         // For `tracing`, `msg` is a field of the program.
         message = fields.remove("message");
     }
-    let message = message.or_else(|| fields.take(Meaning::Message, |value| Some(value.clone())));
+    let message = message.or_else(|| fields.take_any(Meaning::Message));
     let parts = [record.time.is_some(), record.level.is_some(), message.is_some() || is_tracing];
     if parts.into_iter().filter(|&is_present| is_present).count() < min_parts {
         return None;
@@ -152,7 +157,7 @@ fn record_with(mut fields: Fields<'_>, min_parts: usize) -> Option<Record<'_>> {
             fields.take(Meaning::Logger, |value| value.as_str().is_some().then(|| value.clone().into_text()));
     }
     let message = message.map(Value::into_text).unwrap_or_default();
-    record.show(part_of(&message, str::trim_end), fields);
+    record.show(part_of(&message, trim_end), fields);
     Some(record)
 }
 
@@ -212,8 +217,9 @@ fn any_level(value: &Value<'_>) -> Option<&'static str> {
         Some(20) => Some("debug"),
         Some(30) => Some("info"),
         Some(40) => Some("warn"),
-        Some(50 | 60) => Some("error"),
-        _ => value.as_str().map(str::trim).and_then(|name| level::level(name).or_else(|| level::of_letter(name))),
+        Some(50) => Some("error"),
+        Some(60) => Some(level::FATAL),
+        _ => value.as_str().map(trim).and_then(|name| level::level(name).or_else(|| level::of_letter(name))),
     }
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::fields::{Fields, role_named};
 use crate::key::{Key, Meaning};
 use crate::record::Record;
-use crate::text::{has_byte, token};
+use crate::text::{has_byte, quoted, token};
 use crate::value::Value;
 
 /// Enough for most lines, so that their lists do not grow.
@@ -73,7 +73,7 @@ pub(crate) fn split(line: &str) -> (usize, Fields<'_>) {
         start = end + 1;
     }
     let fields_start = pairs.first().map_or(line.len(), |pair| pair.first);
-    let mut fields = Fields::with_capacity(pairs.len());
+    let mut fields = Fields::with_room();
     for Pair { name, first, start, end } in pairs {
         let value = Value::of_printed(&line[start..end]);
         if name == "term" {
@@ -102,7 +102,7 @@ fn is_complete(name: &str, value: &str) -> bool {
 /// Parses `name=value`. One that ends with a comma was formatted into the message, unless it follows a field and begins
 /// a text.
 fn pair(word: &str, is_first: bool) -> Option<(Cow<'_, str>, &str)> {
-    let (name, rest) = token(word, |c| c == '=')?;
+    let (name, rest) = token(word, |byte| byte == b'=')?;
     let value = rest.strip_prefix('=')?;
     if value.strip_suffix(',').is_some_and(|value| is_first || is_complete(name, value)) {
         return None;
@@ -115,7 +115,9 @@ fn pair(word: &str, is_first: bool) -> Option<(Cow<'_, str>, &str)> {
 }
 
 pub(super) fn is_name(word: &str) -> bool {
-    !word.is_empty() && !word.starts_with('-') && word.chars().all(|c| c.is_alphanumeric() || "_.-".contains(c))
+    let is_in_name = |c: char| c.is_alphanumeric() || matches!(c, '_' | '.' | '-');
+    let is_usual = word.bytes().all(|byte| byte.is_ascii_lowercase());
+    !word.is_empty() && (is_usual || !word.starts_with('-') && word.chars().all(is_in_name))
 }
 
 /// Whether a word of `prose` is a pair that is not among the `fields` or in one of their values.
@@ -148,8 +150,8 @@ pub(super) fn word_ends(line: &str) -> Vec<usize> {
             b')' | b']' | b'}' => ends.truncate(open.pop().unwrap_or(ends.len())),
             // The mark for inches, as in `5" disk`.
             b'"' if line[..at].ends_with(|c: char| c.is_ascii_digit()) => {}
-            b'"' if has_closing_quote => match token(&line[at..], |_| true) {
-                Some((quoted, _)) => at += quoted.len() - 1,
+            b'"' if has_closing_quote => match quoted(&line[at..]) {
+                Some((string, _)) => at += string.len() - 1,
                 None => has_closing_quote = false,
             },
             _ => {}

@@ -3,10 +3,9 @@
 //! Each container or unit in a log has a clock of its own. Its timestamps may lack the date or the year, and may count
 //! from the start of each test.
 
-use std::collections::BTreeMap;
-
 use super::parts::{DAY, is_date};
 use super::stamp::{QUARTER, Stamp};
+use crate::by_writer::ByWriter;
 
 /// Threads take the time before they print, so lines can be out of order by up to this many nanoseconds.
 const JITTER: u64 = 2_000_000_000;
@@ -30,7 +29,7 @@ struct Writer {
 pub(crate) struct Clock {
     /// It decides whether times count from the Unix epoch.
     first: Option<Reading>,
-    writers: BTreeMap<String, Writer>,
+    writers: ByWriter<Writer>,
     pub(crate) usual_zone: UsualZone,
 }
 
@@ -57,6 +56,11 @@ impl Clock {
         self.writers.get(writer).map(|writer| writer.latest)
     }
 
+    /// The day of the year of the first timestamp, if that has no year.
+    pub(crate) fn first_day(&self) -> Option<u64> {
+        self.first.filter(|first| !is_date(first.time))?.stamp.day
+    }
+
     /// The time of day that `writer` printed last.
     pub(crate) fn time_of_day(&self, writer: &str) -> Option<u64> {
         self.writers.get(writer)?.last.stamp.of_day
@@ -66,8 +70,7 @@ impl Clock {
     pub(crate) fn advance(&mut self, writer: &str, stamp: Stamp) -> Option<Advance> {
         let in_usual_zone = self.usual_zone.apply(stamp);
         let first = *self.first.get_or_insert(Reading { stamp, time: in_usual_zone.unwrap_or(stamp.nanos) });
-        let known = self.writers.get_mut(writer);
-        let own_last = known.as_ref().map(|writer| writer.last);
+        let own_last = self.writers.get(writer).map(|writer| writer.last);
         let last = own_last.unwrap_or(first);
         let is_dated = is_date(first.time);
         let have_days = stamp.day.is_some() && last.stamp.day.is_some();
@@ -80,12 +83,9 @@ impl Clock {
             Advance::to(by_time_of_day(last, stamp)?, own_last)
         };
         let last = Reading { stamp, time: advance.time };
-        let latest = known.as_ref().map_or(0, |writer| writer.latest).max(advance.time);
-        match known {
-            Some(known) => *known = Writer { last, latest },
-            None => _ = self.writers.insert(writer.to_owned(), Writer { last, latest }),
-        }
-        Some(Advance { time: latest, ..advance })
+        let own = self.writers.get_or_insert_with(writer, || Writer { last, latest: 0 });
+        *own = Writer { last, latest: own.latest.max(advance.time) };
+        Some(Advance { time: own.latest, ..advance })
     }
 }
 

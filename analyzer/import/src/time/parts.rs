@@ -53,11 +53,24 @@ pub(crate) fn rfc3339(nanos: u64) -> String {
     format!("{time:.9}")
 }
 
+#[inline]
 pub(super) fn fraction(text: &str) -> (u64, &str) {
-    let rest = text.strip_prefix(['.', ',']).unwrap_or_default();
-    let length = rest.bytes().take_while(u8::is_ascii_digit).count();
-    let used = length.min(9);
-    digits(rest, used).map_or((0, text), |(value, _)| (value * 10u64.pow(9 - used as u32), &rest[length..]))
+    const PLACES: [u64; 9] = [100_000_000, 10_000_000, 1_000_000, 100_000, 10_000, 1_000, 100, 10, 1];
+    let Some(rest) = after_one_of(text, b".,") else { return (0, text) };
+    let mut nanos = 0;
+    let mut length = 0;
+    for digit in rest.bytes().take_while(u8::is_ascii_digit) {
+        nanos += u64::from(digit - b'0') * PLACES.get(length).unwrap_or(&0);
+        length += 1;
+    }
+    (nanos, if length == 0 { text } else { &rest[length..] })
+}
+
+/// Removes the first character if it is among `signs`, which are ASCII.
+#[inline(always)]
+pub(super) fn after_one_of<'t, const N: usize>(text: &'t str, signs: &[u8; N]) -> Option<&'t str> {
+    let first = text.as_bytes().first()?;
+    signs.iter().any(|sign| sign == first).then(|| &text[1..])
 }
 
 /// Parses `Z`, `+08:00` or `-0700` into nanoseconds east of UTC.
@@ -66,16 +79,20 @@ pub(super) fn zone(text: &str) -> Option<(i64, &str)> {
         return Some((0, rest));
     }
     let text = text.strip_prefix(' ').unwrap_or(text);
-    let (hours, rest) = digits(text.strip_prefix(['+', '-'])?, 2)?;
+    let (hours, rest) = digits(after_one_of(text, b"+-")?, 2)?;
     let (minutes, rest) = digits(rest.strip_prefix(':').unwrap_or(rest), 2)?;
     let offset = ((hours * 60 + minutes) * 60 * SECOND) as i64;
     let valid = hours <= 14 && matches!(minutes, 0 | 30 | 45) && !rest.starts_with(|c: char| c.is_ascii_digit());
     valid.then_some((if text.starts_with('-') { -offset } else { offset }, rest))
 }
 
-#[inline]
+#[inline(always)]
 pub(super) fn digits(text: &str, count: usize) -> Option<(u64, &str)> {
-    let (number, rest) = text.split_at_checked(count)?;
-    let append = |value: u64, byte: u8| value.checked_mul(10)?.checked_add(char::from(byte).to_digit(10)?.into());
-    (count > 0).then_some((number.bytes().try_fold(0, append)?, rest))
+    /// More may not fit.
+    const MAX_DIGITS: usize = 19;
+    if !(1..=MAX_DIGITS).contains(&count) {
+        return None;
+    }
+    let append = |value: u64, byte: &u8| byte.is_ascii_digit().then(|| 10 * value + u64::from(byte - b'0'));
+    Some((text.as_bytes().get(..count)?.iter().try_fold(0, append)?, &text[count..]))
 }

@@ -3,7 +3,8 @@
 use jiff::civil;
 use jiff::tz::Offset;
 
-use super::parts::{DAY, SECOND, digits, fraction, is_date, number, zone};
+use super::parts::{DAY, SECOND, after_one_of, digits, fraction, is_date, number, zone};
+use crate::text::{leading, trim};
 
 const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const WEEKDAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -26,6 +27,9 @@ pub(crate) struct Stamp {
     /// The nanoseconds east of UTC, if they are known.
     pub(crate) zone: Option<i64>,
 }
+
+/// The time with which a text begins, if it has one, and the rest of that text.
+pub(crate) type Start<'a> = Option<(Stamp, &'a str)>;
 
 #[derive(Clone, Copy)]
 struct Date {
@@ -50,7 +54,7 @@ impl Stamp {
 
     /// Parses the value of a field: a date or a number. `tracing` writes the time since the start as `0.5s`.
     pub(crate) fn of_field(text: &str) -> Option<Self> {
-        let text = text.trim();
+        let text = trim(text);
         let counted = || number(text.strip_suffix('s').unwrap_or(text)).map(Stamp::counted);
         Stamp::parse(text).map(|(time, _)| time).or_else(counted)
     }
@@ -73,9 +77,10 @@ impl Stamp {
     /// Like [`Self::parse`], for a date without separators: `0102`, `260102` or `20260102`. Any number may look like
     /// one, so the caller must know that a time is here.
     pub(crate) fn parse_compact(text: &str) -> Option<(Self, &str)> {
-        let (number, rest) = text.split_once(' ')?;
-        let (value, _) = digits(number, number.len())?;
-        let year = match number.len() {
+        let length = leading(text, |byte| byte.is_ascii_digit());
+        let (value, rest) = digits(text, length)?;
+        let rest = rest.strip_prefix(' ')?;
+        let year = match length {
             4 | 6 => None,
             8 => Some(value / 10_000),
             _ => return None,
@@ -145,12 +150,11 @@ fn year(text: &str) -> Option<(u64, &str)> {
 
 /// Splits off `2026-01-02T`, `2026/01/02 ` or `2026.01.02 `.
 fn numeric_date(text: &str) -> Option<(Date, &str)> {
-    const SEPARATORS: [char; 3] = ['-', '/', '.'];
     let (year, rest) = year(text)?;
-    let (month, rest) = digits(rest.strip_prefix(SEPARATORS)?, 2)?;
-    let (day, rest) = digits(rest.strip_prefix(SEPARATORS)?, 2)?;
-    let rest = rest.strip_prefix(['T', ' ', '_', '-'])?.trim_start_matches(' ');
-    Some((Date { year: Some(year), month, day }, rest))
+    let (month, rest) = digits(after_one_of(rest, b"-/.")?, 2)?;
+    let (day, rest) = digits(after_one_of(rest, b"-/.")?, 2)?;
+    let rest = after_one_of(rest, b"T _-")?;
+    Some((Date { year: Some(year), month, day }, &rest[leading(rest, |byte| byte == b' ')..]))
 }
 
 /// Splits off a date with a name: `Fri Jan  2 `, `Jan 2, 2026 `, `02 Jan `, `02/Jan/2026:` or `Fri 2026-01-02 `.

@@ -44,10 +44,17 @@ impl Selection {
     /// Says why no event may have passed the filters: what they name that the trace lacks, or how a word was read.
     pub fn misses(&self, facts: &Facts<'_>) -> Vec<String> {
         let misses = log::misses(facts.trace(), &self.options);
-        if misses.is_empty() && !self.query.is_empty() {
-            return vec![hints(&self.query, facts, None).unwrap_or_else(|| "no event matches all filters".into())];
+        if misses.is_empty() { Vec::from_iter(self.hint(facts, None)) } else { misses }
+    }
+
+    /// Says why no event has passed the filter of `--where`, if there is one. `earlier` is the result for the parts of
+    /// the run before this one. Where parts have different reasons, neither holds for the whole.
+    pub fn hint(&self, facts: &Facts<'_>, earlier: Option<&str>) -> Option<String> {
+        if self.query.is_empty() {
+            return None;
         }
-        misses
+        let hint = hints(&self.query, facts, None).filter(|hint| earlier.is_none_or(|earlier| earlier == hint));
+        Some(hint.unwrap_or_else(|| "no event matches all filters".into()))
     }
 
     /// Whether it takes a line of which only the text is known.

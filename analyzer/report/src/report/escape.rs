@@ -46,6 +46,9 @@ pub fn quoted(path: impl AsRef<Path>) -> String {
 
 /// At most `limit` characters of `text`; a text that was cut ends in `…`.
 pub fn clip(text: &str, limit: usize) -> Cow<'_, str> {
+    if text.len() <= limit {
+        return Cow::Borrowed(text);
+    }
     match text.char_indices().nth(limit) {
         None => Cow::Borrowed(text),
         Some(_) => {

@@ -89,6 +89,22 @@ impl<'o> Pen<'o> {
         write!(self.out, "{style}{}{style:#}", Escaped(piece))
     }
 
+    /// As [`Pen::put`], and much faster.
+    #[inline]
+    pub(crate) fn put_text(&mut self, ink: Ink, text: &str) -> io::Result<()> {
+        self.put_own(ink, &escape(text))
+    }
+
+    /// As [`Pen::put_text`], for a text that has been escaped or is not from a trace.
+    #[inline]
+    pub(crate) fn put_own(&mut self, ink: Ink, text: &str) -> io::Result<()> {
+        if self.style == Style::Plain || ink == Ink::Plain {
+            return self.out.write_all(text.as_bytes());
+        }
+        let style = ink.style();
+        write!(self.out, "{style}{text}{style:#}")
+    }
+
     /// Writes `piece` without color.
     pub fn plain(&mut self, piece: impl Display) -> io::Result<()> {
         self.put(Ink::Plain, piece)

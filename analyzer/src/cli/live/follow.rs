@@ -8,7 +8,7 @@ use peerscope_report::report::stuck::{self, StuckReport};
 use peerscope_run::os::{self, Signals};
 use peerscope_search::results::Exit;
 use peerscope_trace::model::Trace;
-use peerscope_trace::read::{self, Follow, Writers};
+use peerscope_trace::read::{self, Follow, Rule, Writers};
 use terminal_size::{Height, Width, terminal_size_of};
 
 use crate::cli::args::Format;
@@ -23,12 +23,19 @@ const LINGER: Duration = Duration::from_secs(1);
 /// How long a script waits for a restart. On a terminal there is no limit, because the user can press Ctrl-C.
 const RESTART: Duration = Duration::from_secs(10);
 
-/// Gives `print` the events of the run at `path` as they arrive, until all its processes have exited or the user presses
+/// Gives `print` the events of the run at `paths` as they arrive, until all its processes have exited or the user presses
 /// Ctrl-C.
-pub(crate) fn log(path: &Path, print: &mut dyn FnMut(&Trace) -> io::Result<()>) -> Result<Exit, Failure> {
+pub(crate) fn log(
+    paths: &[PathBuf],
+    rules: &[Rule],
+    print: &mut dyn FnMut(&Trace) -> io::Result<()>,
+) -> Result<Exit, Failure> {
+    if paths.iter().any(|path| path.as_os_str() == "-") {
+        return Err(Failure::Usage("--follow takes either files or `-`, not both".into()));
+    }
     let signals = Signals::block(&[os::SIGINT]);
-    let mut run = Follow::new(path);
-    let mut end = End::of(path);
+    let mut run = Follow::with_logs(paths, rules);
+    let mut end = End::of(&paths[0]);
     let mut has_missed = false;
     loop {
         let trace = run.next(os::monotonic_ns()).map_err(|error| Failure::Input(error.to_string()))?;

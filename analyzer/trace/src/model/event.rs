@@ -202,6 +202,7 @@ impl<'t> Event<'t> {
     }
 
     /// The field `name`, if it is present and has type `T`: `event.field::<u64>("txn")`. Works for custom kinds too.
+    #[inline]
     pub fn field<T: FromValue<'t>>(self, name: &str) -> Option<T> {
         T::from_value(self.record().field(name)?)
     }
@@ -219,20 +220,27 @@ impl<'t> Event<'t> {
         if self.kind() == Some(T::KIND) { self.record().typed() } else { None }
     }
 
+    #[inline]
+    fn common(self, common: Common) -> Option<&'t str> {
+        if self.shape().resolved.has_common(common) { self.record().common(common) } else { None }
+    }
+
     /// The source location that recorded it, as `file:line`.
     #[inline]
     pub fn src(self) -> Option<&'t str> {
-        self.record().common(Common::Src)
+        self.common(Common::Src)
     }
 
     /// Its level: `error`, `warn`, `info`, `debug` or `trace`.
+    #[inline]
     pub fn level(self) -> Option<&'t str> {
-        self.record().common(Common::Level)
+        self.common(Common::Level)
     }
 
     /// Its topic, which defaults to that of its kind.
+    #[inline]
     pub fn topic(self) -> Option<&'t str> {
-        self.record().common(Common::Topic).or_else(|| self.kind().map(Kind::topic))
+        self.common(Common::Topic).or_else(|| self.kind().map(Kind::topic))
     }
 
     /// The lines in the setters and wrappers that [`Self::src`] called, outermost first.

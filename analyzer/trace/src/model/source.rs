@@ -27,6 +27,9 @@ pub struct Source {
     pub(crate) strings: Strings,
     /// Whether its process was still recording when the file was read.
     pub(crate) was_running: bool,
+    /// These are in the header too, but are needed for each event that is printed.
+    pub(crate) is_imported: bool,
+    pub(crate) time_of_day: Option<u64>,
 }
 
 impl Source {
@@ -41,8 +44,9 @@ impl Source {
     }
 
     /// Whether it was converted from another format, such as a log.
+    #[inline]
     pub fn is_imported(&self) -> bool {
-        self.header.meta("imported").is_some()
+        self.is_imported
     }
 
     /// Whether it is a text in no known format.

@@ -1,5 +1,6 @@
 //! The times of day of imported logs, in nanoseconds since midnight, in the zone in which each log has printed them.
 
+use peerscope_format::header::TraceHeader;
 use peerscope_format::value::{FromValue, Value, ValueRef};
 use peerscope_import::TIME_OF_DAY;
 
@@ -8,11 +9,13 @@ use crate::text::time_of_day::DAY;
 
 impl Source {
     /// The time of day at the start of the file, if it is a log with a clock.
+    #[inline]
     pub fn time_of_day(&self) -> Option<u64> {
-        match self.header.meta(TIME_OF_DAY)? {
-            Value::U64(ns) => Some(ns % DAY),
-            _ => None,
-        }
+        self.time_of_day
+    }
+
+    pub(crate) fn time_of_day_in(header: &TraceHeader) -> Option<u64> {
+        if let Value::U64(ns) = header.meta(TIME_OF_DAY)? { Some(ns % DAY) } else { None }
     }
 }
 

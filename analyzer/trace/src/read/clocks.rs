@@ -11,9 +11,12 @@ use std::path::Path;
 
 use peerscope_format::header::TraceHeader;
 use peerscope_format::json;
+use peerscope_format::value::Value;
 use peerscope_format::wire::{Image, Tick};
+use peerscope_import::DAY_OF_YEAR;
 
 use super::content::{MARK, Opened};
+use crate::text::time_of_day::DAY;
 
 /// Returns how long after the first file of its machine each file started, in ns.
 pub(super) fn begins<'p>(paths: impl ExactSizeIterator<Item = &'p Path>) -> Vec<u64> {
@@ -21,6 +24,21 @@ pub(super) fn begins<'p>(paths: impl ExactSizeIterator<Item = &'p Path>) -> Vec<
         return vec![0; paths.len()];
     }
     begins_of(&paths.map(|path| header(path).and_then(|header| moment(&header))).collect::<Vec<_>>())
+}
+
+/// As [`begins`], from their headers. Logs whose dates lack the year count from the first of their days.
+pub(super) fn begins_of_headers<'h>(headers: impl Iterator<Item = &'h TraceHeader>) -> Vec<u64> {
+    const DAYS_PER_YEAR: u64 = 366;
+    let day_of = |header: &TraceHeader| {
+        if let Value::U64(day) = header.meta(DAY_OF_YEAR)? { Some(*day % DAYS_PER_YEAR) } else { None }
+    };
+    let (starts, days): (Vec<_>, Vec<_>) = headers.map(|header| (moment(header), day_of(header))).unzip();
+    let since = |first: u64, day: u64| (day + DAYS_PER_YEAR - first) % DAYS_PER_YEAR;
+    // December may precede January.
+    let span_from = |first: &u64| days.iter().flatten().map(|day| since(*first, *day)).max();
+    let first = days.iter().flatten().copied().min_by_key(span_from);
+    let by_day = days.iter().map(|day| Some(since(first?, (*day)?) * DAY));
+    std::iter::zip(begins_of(&starts), by_day).map(|(begin, by_day)| by_day.unwrap_or(begin)).collect()
 }
 
 /// As [`begins`], from each file's boot id and start time.

@@ -26,6 +26,12 @@ pub fn as_utf8(input: impl Read) -> impl Read {
     DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input)
 }
 
+/// Whether an input that begins with `head` can be cut at the end of a line.
+pub(super) fn is_text(head: &[u8]) -> bool {
+    const SURVEYED: usize = 4096;
+    !head.starts_with(MARK) && !head.starts_with(GZIP) && !head.iter().take(SURVEYED).any(|byte| *byte == 0)
+}
+
 /// Whether `path` is `-`, which stands for standard input.
 pub(super) fn is_stdin(path: &Path) -> bool {
     path.as_os_str() == "-"
@@ -64,16 +70,6 @@ impl Opened {
         Opened::decode(content, MAX_IN_MEMORY).map_err(|error| failed(&error))
     }
 
-    /// Opens the first lines of an input, unless that is binary and so cannot be cut at the end of a line.
-    pub(super) fn of_text(lines: &[u8]) -> Option<Opened> {
-        // The first two bytes of a native file, of gzip and of UTF-16 are all invalid in UTF-8.
-        let is_binary = str::from_utf8(lines.get(..2)?).is_err_and(|error| error.error_len().is_some());
-        if is_binary {
-            return None;
-        }
-        Opened::peek(Box::new(Cursor::new(lines.to_vec())), false).ok()
-    }
-
     fn peek(mut content: Box<dyn Content>, is_truncated: bool) -> io::Result<Opened> {
         let head = read_head(as_utf8(&mut content))?;
         content.rewind()?;
@@ -99,7 +95,7 @@ fn read_pipe(mut pipe: impl Read) -> io::Result<Vec<u8>> {
     }
     // A device such as /dev/zero never ends.
     let is_known = head.starts_with(MARK) || head.starts_with(GZIP);
-    if !is_known && read_head(as_utf8(&head[..]))?.iter().take(4096).any(|byte| *byte == 0) {
+    if !is_known && !is_text(&read_head(as_utf8(&head[..]))?) {
         return Err(io::Error::other("not a Peerscope trace (unrecognized binary data)"));
     }
     gather(head, pipe, MAX_IN_MEMORY)?.ok_or_else(|| too_large("pipe input", "save it to a file"))

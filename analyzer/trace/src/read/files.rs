@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Error, content};
 
-/// The extensions of the files that a folder contributes. Logs and captured output must be named explicitly.
+/// The extensions of the traces in a folder.
 pub(super) const EXTENSIONS: &[&str] = &["pscope", "jsonl", "ndjson"];
 
 /// The journal of `soak`, which is not a trace.
@@ -58,7 +58,6 @@ pub(super) fn inputs(paths: &[PathBuf], extensions: &[&str]) -> Result<(Vec<Inpu
 pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, Error> {
     let failed = |detail: String| Error { path: folder.to_owned(), detail };
     let mut files = Vec::new();
-    let mut has_logs = false;
     for entry in fs::read_dir(folder).map_err(|error| failed(format!("cannot be listed: {error}")))? {
         let path = entry.map_err(|error| failed(format!("cannot be listed: {error}")))?.path();
         // `gzip --keep` leaves two copies of one trace.
@@ -68,7 +67,6 @@ pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBu
             continue;
         }
         let extension = plain.extension().and_then(|extension| extension.to_str());
-        has_logs |= path.extension().is_some_and(|extension| extension == "log");
         // Keep a dangling link, so that it is reported as unreadable. Skip pipes, which might never end.
         let wanted = path.is_file() || !path.exists();
         if wanted && extension.is_some_and(|extension| extensions.contains(&extension)) {
@@ -77,8 +75,7 @@ pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBu
     }
     if files.is_empty() {
         let known: Vec<_> = extensions.iter().map(|extension| format!(".{extension}")).collect();
-        let example = if has_logs { format!(", as in {}", folder.join("*.log").display()) } else { String::new() };
-        return Err(failed(format!("contains no trace file ({}); pass logs by name{example}", known.join(", "))));
+        return Err(failed(format!("contains no trace file ({}); pass other files by name", known.join(", "))));
     }
     files.sort();
     Ok(files)

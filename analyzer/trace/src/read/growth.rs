@@ -12,6 +12,7 @@ use peerscope_format::header::TraceHeader;
 use peerscope_format::wire::{CHUNK_HEAD, ChunkHead, ChunkRole, FILE_HEAD, FileHead};
 
 use super::content::MARK;
+use super::logs::logs_in;
 use super::{files_at, is_being_written, may_restart};
 
 /// The scan stops after this many consecutive unused chunks. One is not enough, because a thread may be preempted
@@ -32,7 +33,7 @@ pub struct Growth {
 pub struct Grown {
     /// The committed bytes of events in all files. If this differs from the previous poll, there are new events.
     pub bytes: u64,
-    /// Whether more events may come: a process is recording or may restart, or a file does not exist yet. JSON Lines files may always
+    /// Whether more events may come: a process is recording or may restart, or a file does not exist yet. Logs and JSON Lines files may always
     /// grow, because their writers cannot be detected.
     pub goes_on: bool,
 }
@@ -55,7 +56,7 @@ impl Growth {
     pub fn look(&mut self) -> Grown {
         let mut grown = Grown::default();
         for path in self.paths.clone() {
-            let found = files_at(&path);
+            let found = logs_in(&path, &[], &mut Vec::new()).unwrap_or_else(|| files_at(&path));
             grown.goes_on |= found.is_empty();
             for file in found {
                 // Check this before reading, so that the last events of a writer that exits are counted.

@@ -3,6 +3,7 @@
 //! The file may be a native `.pscope` trace, JSON Lines events, or a log or other tool output that `peerscope_import`
 //! converts.
 
+pub(super) mod feed;
 pub(super) mod pipe;
 
 use std::cell::OnceCell;
@@ -33,6 +34,12 @@ pub(super) struct Imported {
     pub(super) cluster_ids: BTreeSet<String>,
 }
 
+impl From<(Image, Vec<Problem>)> for Imported {
+    fn from((image, problems): (Image, Vec<Problem>)) -> Self {
+        Imported { image, problems, notes: Vec::new(), is_foreign: false, cluster_ids: BTreeSet::new() }
+    }
+}
+
 /// The files that are read together.
 #[derive(Default)]
 pub(super) struct Siblings {
@@ -61,20 +68,11 @@ pub(super) fn import(path: &Path, all: &Siblings, rules: &[Rule], progress: &Pro
 fn read(opened: Opened, path: &Path, all: &Siblings, rules: &[Rule], progress: &Progress) -> Result<Imported, String> {
     let Opened { content, head, is_truncated } = opened;
     let mut file = Watched { inner: content, progress };
-    let native = |(image, problems)| Imported {
-        image,
-        problems,
-        notes: Vec::new(),
-        is_foreign: false,
-        cluster_ids: BTreeSet::new(),
-    };
     let mut imported = if head.is_empty() {
         return Err(EMPTY.into());
     } else if head.starts_with(MARK) {
-        native(Image::read(&mut file).map_err(|error| format!("invalid .pscope file: {error}"))?)
-    } else if !is_json_trace(&head)
-        && let Some(format) = peerscope_import::detect(&head, rules)
-    {
+        Image::read(&mut file).map_err(|error| format!("invalid .pscope file: {error}"))?.into()
+    } else if let Some(format) = log_format(&head, rules) {
         let mut origin = Origin::new(path, &all.paths);
         if format.name == VECTOR_CLOCKS && all.paths.len() > 1 {
             origin.clock_logs = all.clock_logs();
@@ -84,7 +82,7 @@ fn read(opened: Opened, path: &Path, all: &Siblings, rules: &[Rule], progress: &
         // Events may start after any amount of other output, so only a file without any is a bare log.
         let read = json::read(&mut buffered(&mut file));
         match read {
-            Ok(read) => native(read),
+            Ok(read) => read.into(),
             Err(error) => {
                 let origin = Origin::new(path, &all.paths);
                 let format = peerscope_import::detect_bare_log(&head, &origin);
@@ -104,6 +102,11 @@ fn read(opened: Opened, path: &Path, all: &Siblings, rules: &[Rule], progress: &
         Some(problem) => Err(format!("contains no usable event: {}", problem.detail)),
         None => Ok(imported),
     }
+}
+
+/// The format of a text that starts with `head`, if it is a known log.
+pub(super) fn log_format(head: &[u8], rules: &[Rule]) -> Option<&'static Format> {
+    if is_json_trace(head) { None } else { peerscope_import::detect(head, rules) }
 }
 
 /// Whether a file that starts with `head` is a JSON Lines trace, and not a log in which some records have a `kind`.
@@ -129,9 +132,13 @@ fn problem(kind: ProblemKind, detail: String) -> Problem {
 
 fn convert(format: &Format, input: impl BufRead, origin: Origin, rules: &[Rule]) -> Result<Imported, String> {
     let mut reader = Reader::new(format, origin, rules);
-    let read = reader.read(input).and_then(|()| reader.finish());
+    reader.read(input).map_err(|error| format!("{}: {error}", format.description))?;
+    finish(reader, format)
+}
+
+fn finish(reader: Reader, format: &Format) -> Result<Imported, String> {
     let peerscope_import::Imported { image, mut problems, summary } =
-        read.map_err(|error| format!("{}: {error}", format.description))?;
+        reader.finish().map_err(|error| format!("{}: {error}", format.description))?;
     problems.extend(summary.gaps.into_iter().map(|gap| problem(ProblemKind::Unexpected, gap)));
     Ok(Imported { image, problems, notes: summary.notes, is_foreign: true, cluster_ids: summary.cluster_ids })
 }

@@ -30,15 +30,19 @@ pub struct RunFiles {
 ///
 /// A file is one run, together with the files of other processes that were given the same path. In a folder and in each of its subfolders (as `soak` writes them), the files that one `peerscope run`, `test`
 /// or `soak` execution recorded are one run. Any other file is a run of its own, unless the files hold different peers of one cluster.
-/// A soak's `interrupted` folder is skipped, and so are the earlier runs of a trace.
+/// A soak's `interrupted` folder is skipped, and so are the earlier runs of a trace. The logs of a folder without any trace
+/// are one run.
 ///
 /// # Errors
 /// If `path` cannot be read or contains no trace file. The message names the path.
 pub fn list_runs(path: &Path) -> io::Result<Vec<RunFiles>> {
-    let found = match !content::is_stdin(path) && fs::metadata(path).map_err(|error| at(path, &error))?.is_dir() {
+    let mut found = match !content::is_stdin(path) && fs::metadata(path).map_err(|error| at(path, &error))?.is_dir() {
         true => search(path, MAX_DEPTH, &mut BTreeSet::new())?,
         false => vec![(path.to_owned(), run_of_file(path))],
     };
+    if found.is_empty() {
+        found.extend(super::logs::logs_in(path, &[], &mut Vec::new()).map(|logs| (path.to_owned(), logs)));
+    }
     if found.is_empty() {
         let message = format!("{}: contains no trace file (.{})", path.display(), files::EXTENSIONS.join(", ."));
         return Err(io::Error::new(io::ErrorKind::InvalidInput, message));

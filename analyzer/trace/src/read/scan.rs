@@ -89,6 +89,8 @@ impl Scan {
             lost_events: image.lost_events,
             strings: tables.strings.clone(),
             was_running: file.is_running,
+            is_imported: image.header.meta("imported").is_some(),
+            time_of_day: Source::time_of_day_in(&image.header),
         });
         self.problems.extend(problems.into_iter().map(|problem| of_file(source, problem)));
         let is_rare = |kind: Option<Kind>| matches!(kind, None | Some(Kind::Lost));

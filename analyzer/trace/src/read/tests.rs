@@ -144,7 +144,8 @@ fn an_empty_file_is_skipped_only_among_logs() {
     fs::write(&paths[0], "").expect("written");
     fs::write(&paths[1], "10:00:00 up\n").expect("written");
     assert!(open(&paths).expect("one log").notes[0].ends_with("node1.log: skipped an empty file"));
-    assert!(read(&[folder.path().to_owned()]).expect_err("no trace").to_string().ends_with("*.log"));
+    let of_folder = open_meant(&[folder.path().to_owned()], &[], &Progress::new(), None).expect("a folder of logs");
+    assert_eq!(of_folder.reading.trace.len(), 1);
     fs::write(&paths[1], "{\"ts\":1,\"kind\":\"log\"}\n").expect("written");
     assert!(open(&paths).is_err());
 }
@@ -153,7 +154,9 @@ fn an_empty_file_is_skipped_only_among_logs() {
 fn a_file_that_is_not_a_trace_gets_an_error_with_advice() {
     let folder = tempfile::tempdir().expect("a place for files");
     let message = |path: &Path| read(&[path.to_owned()]).expect_err("no trace").to_string();
-    assert!(message(folder.path()).ends_with("contains no trace file (.pscope, .jsonl, .ndjson); pass logs by name"));
+    assert!(
+        message(folder.path()).ends_with("contains no trace file (.pscope, .jsonl, .ndjson); pass other files by name")
+    );
     let file = folder.path().join("x.pscope");
     assert!(message(&file).contains("x.pscope: cannot be opened"));
     fs::write(&file, "").expect("written");
@@ -266,4 +269,33 @@ fn a_cut_through_a_chunk_is_reported_once() {
         let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
         assert_eq!(kinds, [ProblemKind::Truncated, ProblemKind::CutOff], "{problems:?}");
     }
+}
+
+#[test]
+fn logs_whose_dates_lack_the_year_are_merged_by_their_days() {
+    let folder = tempfile::tempdir().expect("a place for files");
+    let paths = ["node1.log", "node2.log"].map(|name| folder.path().join(name));
+    for [later, earlier] in [["0303", "0302"], ["0101", "1231"]] {
+        fs::write(&paths[0], format!("I{later} 09:00:00.000000 81 raft.go:1] second\n")).expect("written");
+        fs::write(&paths[1], format!("I{earlier} 10:00:00.000000 81 raft.go:1] first\n")).expect("written");
+        let (trace, _) = read(&paths).expect("two logs");
+        let times = Vec::from_iter(trace.events().map(|event| (event.source().0, event.ts() / 3_600_000_000_000)));
+        assert_eq!(times, [(1, 10), (0, 33)]);
+    }
+}
+
+#[test]
+fn the_parts_of_a_long_log_have_the_events_of_the_whole() {
+    let folder = tempfile::tempdir().expect("a place for files");
+    let path = folder.path().join("long.log");
+    let line = |at: usize| format!("2026/03/02 10:00:00.{at:06} S{} T1 {}\n", at % 3, "beat ".repeat(200));
+    fs::write(&path, String::from_iter((0..1500).map(line))).expect("written");
+    let heads = |trace: &Trace| Vec::from_iter(trace.events().map(|event| (event.ts(), event.field::<u64>("line"))));
+    let parts = Vec::from_iter(Stream::open(&path, &[]).expect("a long log").map(|part| part.expect("a part")));
+    let whole = open(&[path.clone()]).expect("a log");
+    assert_eq!(Vec::from_iter(parts.iter().flat_map(|part| heads(&part.trace))), heads(&whole.trace));
+    assert_eq!(Vec::from_iter(parts.iter().map(|part| &part.notes)), [&Vec::new(), &whole.notes]);
+
+    fs::write(&path, line(0)).expect("written");
+    assert!(Stream::open(&path, &[]).is_none());
 }

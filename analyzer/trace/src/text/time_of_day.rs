@@ -8,13 +8,26 @@ pub const DAY: u64 = 86_400 * SECOND;
 
 /// Prints `10:00:05` with up to nine `decimals`. Further digits are truncated, and whole days are left out.
 pub fn format(ns: u64, decimals: usize) -> String {
-    let seconds = ns % DAY / SECOND;
-    let whole = format!("{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60);
-    if decimals == 0 {
-        return whole;
+    let mut text = String::new();
+    push(ns, decimals, &mut text);
+    text
+}
+
+/// Appends the result of [`format()`] to `out`.
+pub fn push(ns: u64, decimals: usize, out: &mut String) {
+    let seconds = (ns % DAY / SECOND) as u32;
+    // A leading 1 keeps the zeros after it, and is then left out.
+    let mut digits = itoa::Buffer::new();
+    let whole = digits.format(1_000_000 + seconds / 3600 * 10_000 + seconds / 60 % 60 * 100 + seconds % 60);
+    out.push_str(&whole[1..3]);
+    out.push(':');
+    out.push_str(&whole[3..5]);
+    out.push(':');
+    out.push_str(&whole[5..7]);
+    if decimals > 0 {
+        out.push('.');
+        out.push_str(&digits.format((SECOND + ns % SECOND) as u32)[1..=decimals.min(9)]);
     }
-    let fraction = format!("{:09}", ns % SECOND);
-    format!("{whole}.{fraction:.decimals$}")
 }
 
 /// Parses `10:00`, `10:00:05` or `10:00:05.25`.

@@ -39,6 +39,8 @@ pub(super) struct Assembler {
     /// The checks and the plan for each signature. The plan is created when the first such event is stored.
     plans: Vec<(Option<Checks>, Option<Plan>)>,
     plan_of: HashMap<Box<[u8]>, u32, Folding>,
+    /// Whether strings go into the string table. The messages of a log rarely repeat.
+    interns: bool,
     contexts: HashMap<Box<[u8]>, (u32, Option<u64>), Folding>,
     context: (Vec<u8>, (u32, Option<u64>)),
     texts: Texts,
@@ -58,6 +60,7 @@ impl Assembler {
             normalized: Line::default(),
             plans: Vec::new(),
             plan_of: HashMap::with_hasher(folding),
+            interns: true,
             contexts: HashMap::with_hasher(folding),
             context: (Vec::new(), (0, None)),
             texts: Texts(HashMap::with_hasher(folding)),
@@ -66,9 +69,18 @@ impl Assembler {
         }
     }
 
-    /// For events whose times are in nanoseconds, and whose header is known only at the end.
-    pub(super) fn in_nanoseconds() -> Self {
-        Assembler { header: Some(Ok(TraceHeader::default())), clock: Clock::new(Some(1)), ..Assembler::new() }
+    /// For the events of a log. Their times are in nanoseconds, and their header is known only at the end.
+    pub(super) fn for_log() -> Self {
+        let header = Some(Ok(TraceHeader::default()));
+        Assembler { header, clock: Clock::new(Some(1)), interns: false, ..Assembler::new() }
+    }
+
+    /// Moves the events so far to another assembler. This one goes on with the same header and unit of time.
+    pub(super) fn split_off(&mut self) -> Self {
+        let (header, clock) = (self.header.clone(), self.clock.clone());
+        let mut rest = Assembler { header, clock, interns: self.interns, ..Assembler::new() };
+        rest.layout.previous.1 = self.layout.previous.1;
+        std::mem::replace(self, rest)
     }
 
     /// Processes one line: an event, a header or some other object.
@@ -146,7 +158,7 @@ impl Assembler {
             // Each process has its own clock.
             self.mark_skipped(ts.filter(|_| self.layout.is_at_start()).unwrap_or(self.layout.previous.1));
         }
-        let plan = self.plans[plan].1.get_or_insert_with(|| Plan::new(line, &mut self.builder, troubles));
+        let plan = self.plans[plan].1.get_or_insert_with(|| Plan::new(line, self.interns, &mut self.builder, troubles));
         plan.unexpected.iter().for_each(|number| troubles.met_unexpected(*number, place));
         let (shape, values) = match &plan.steps {
             None => (plan.shape, line.values().0),
@@ -370,9 +382,10 @@ impl Hasher for FoldingHasher {
             let pair = u128::from_le_bytes(*pair);
             self.fold(pair as u64, (pair >> 64) as u64);
         }
-        let mut last = [0; 16];
-        last[..rest.len()].copy_from_slice(rest);
-        let last = u128::from_le_bytes(last);
+        let last = match bytes.last_chunk() {
+            Some(last) => u128::from_le_bytes(*last),
+            None => rest.iter().fold(0, |bits, byte| bits << 8 | u128::from(*byte)),
+        };
         self.fold(last as u64, (last >> 64) as u64 ^ ((bytes.len() as u64) << 56));
     }
 

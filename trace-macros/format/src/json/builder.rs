@@ -17,19 +17,20 @@ pub struct Builder {
 
 impl Default for Builder {
     fn default() -> Self {
-        Builder { assembler: Assembler::in_nanoseconds(), troubles: Troubles::default(), event: Line::default() }
+        Builder { assembler: Assembler::for_log(), troubles: Troubles::default(), event: Line::default() }
     }
 }
 
 impl Builder {
     /// Adds a field to the current event. Its value must not be a list or a map.
-    #[inline]
+    #[inline(always)]
     pub fn scalar(&mut self, name: &str, value: ValueRef<'_>) {
         let key = self.event.key(name);
         self.event.scalar(key, value);
     }
 
     /// Adds a field whose value is a list or a map, which `encode` appends in its [self-describing form](crate::value).
+    #[inline]
     pub fn nested(&mut self, name: &str, encode: impl FnOnce(&mut Vec<u8>)) {
         let key = self.event.key(name);
         self.event.nested(key, encode);
@@ -42,12 +43,13 @@ impl Builder {
         self.event.clear();
     }
 
-    /// Returns the trace, and the problems with its events.
+    /// Returns the events since the last call as a trace, and the problems with them.
     ///
     /// # Errors
     /// If an event that has to be moved is too large.
-    pub fn finish(mut self, header: TraceHeader) -> Result<(Image, Vec<Problem>), Corrupt> {
-        let image = self.assembler.finish_with(header, &mut self.troubles)?;
-        Ok((image, self.troubles.into_problems()))
+    pub fn take(&mut self, header: TraceHeader) -> Result<(Image, Vec<Problem>), Corrupt> {
+        let mut troubles = std::mem::take(&mut self.troubles);
+        let image = self.assembler.split_off().finish_with(header, &mut troubles)?;
+        Ok((image, troubles.into_problems()))
     }
 }

@@ -30,7 +30,7 @@ pub(super) struct Place {
 pub(super) struct Lines<'i, I> {
     input: &'i mut I,
     buffer: Vec<u8>,
-    next: Place,
+    pub(super) next: Place,
     /// Whether events are delimited by their braces rather than by line ends.
     is_array: bool,
 }

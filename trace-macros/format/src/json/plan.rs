@@ -44,8 +44,8 @@ pub(super) enum Step {
 }
 
 impl Plan {
-    /// Makes the plan for lines like `line`.
-    pub(super) fn new(line: &Line, builder: &mut ImageBuilder, troubles: &mut Troubles) -> Plan {
+    /// Makes the plan for lines like `line`. If it `interns`, their strings go into the string table.
+    pub(super) fn new(line: &Line, interns: bool, builder: &mut ImageBuilder, troubles: &mut Troubles) -> Plan {
         let kind_name = line.kind().unwrap_or_default();
         let kind = Kind::from_name(kind_name);
         let raw: Vec<(&str, Raw)> = line.fields().collect();
@@ -61,7 +61,10 @@ impl Plan {
                 continue;
             }
             let (owner, ty) = expected(kind, name);
-            let step = step(raw, ty.unwrap_or(FieldType::Any));
+            let step = match step(raw, ty.unwrap_or(FieldType::Any)) {
+                Step::Intern if !interns => Step::Copy,
+                step => step,
+            };
             let is_untyped = matches!(
                 (kind, name),
                 (Some(Kind::Apply), "digest")

@@ -6,10 +6,11 @@ use std::io::{self, BufRead, Read};
 use super::assemble::Assembler;
 use super::blocks;
 use super::extract::{self, Found};
-use super::lines::{Lines, RawLine};
+use super::lines::{Lines, Place, RawLine};
 use super::scan::Line;
 use super::trouble::Troubles;
-use crate::wire::{Corrupt, Image, Problem, ProblemKind, ReadError};
+use crate::header::TraceHeader;
+use crate::wire::{Corrupt, Image, ImageBuilder, Problem, ProblemKind, ReadError};
 
 /// The maximum length of a line in bytes. Longer lines are skipped, which bounds memory use.
 pub const MAX_LINE: usize = 8 << 20;
@@ -28,13 +29,9 @@ pub fn read(input: &mut impl BufRead) -> Result<(Image, Vec<Problem>), ReadError
     if begin.starts_with(b"\xff\xfe") || begin.starts_with(b"\xfe\xff") {
         return refuse("the file is UTF-16; expected UTF-8");
     }
-    let mut troubles = Troubles::default();
-    let mut assembler = Assembler::new();
-    // The assembler assigns ids, so it needs the lines in order.
-    blocks::each(&mut Lines::new(&mut begin.chain(input), &begin), |place, scanned| match scanned {
-        Ok(line) => assembler.line(line, place, &mut troubles),
-        Err((kind, why)) => assembler.skip(kind, place, why, &mut troubles),
-    })?;
+    let mut reader = Reader::default();
+    reader.lines(&mut Lines::new(&mut begin.chain(input), &begin))?;
+    let Reader { assembler, mut troubles, .. } = reader;
     let image = assembler.finish(&mut troubles).map_err(ReadError::Corrupt)?;
     let problems = troubles.into_problems();
     match (image, problems.first()) {
@@ -45,6 +42,49 @@ pub fn read(input: &mut impl BufRead) -> Result<(Image, Vec<Problem>), ReadError
         }
         (None, None) if begin.trim_ascii().is_empty() => refuse("the file is empty"),
         (None, None) => refuse("no usable event: expected one JSON object per line, with `ts` and `kind`"),
+    }
+}
+
+/// Reads a JSON Lines trace in parts, while it is being written.
+pub struct Reader {
+    assembler: Assembler,
+    troubles: Troubles,
+    next: Place,
+}
+
+impl Default for Reader {
+    fn default() -> Self {
+        Reader { assembler: Assembler::new(), troubles: Troubles::default(), next: Place { offset: 0, number: 1 } }
+    }
+}
+
+impl Reader {
+    /// Reads `text`, which continues the trace and ends with a whole line.
+    pub fn read(&mut self, mut text: &[u8]) {
+        let mut lines = Lines::new(&mut text, &[]);
+        lines.next = self.next;
+        self.lines(&mut lines).expect("memory can be read");
+        self.next = lines.next;
+    }
+
+    fn lines(&mut self, lines: &mut Lines<'_, impl BufRead>) -> io::Result<()> {
+        // The assembler assigns ids, so it needs the lines in order.
+        blocks::each(lines, |place, scanned| match scanned {
+            Ok(line) => self.assembler.line(line, place, &mut self.troubles),
+            Err((kind, why)) => self.assembler.skip(kind, place, why, &mut self.troubles),
+        })
+    }
+
+    /// Returns the events since the last call, and the problems with them. Runs, tests and restarts that the trace
+    /// leaves implicit are found only within one part.
+    ///
+    /// # Errors
+    /// If the header is not supported.
+    pub fn take(&mut self) -> Result<(Image, Vec<Problem>), Corrupt> {
+        let mut troubles = std::mem::take(&mut self.troubles);
+        let image = self.assembler.split_off().finish(&mut troubles)?;
+        let image = image.unwrap_or_else(|| ImageBuilder::new(TraceHeader::default()).finish());
+        Ok((image, troubles.into_problems()))
     }
 }
 

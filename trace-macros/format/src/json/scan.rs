@@ -204,7 +204,7 @@ impl Line {
     }
 
     /// Classifies a key of the event. For an ordinary field, it also starts the field.
-    #[inline]
+    #[inline(always)]
     pub(super) fn key(&mut self, name: &str) -> Key {
         match name {
             "ts" => Key::Ts,
@@ -220,6 +220,7 @@ impl Line {
     }
 
     /// Starts a field, and returns the position in the signature where its type must be written.
+    #[inline(always)]
     fn name(&mut self, name: &str) -> usize {
         let at = self.signature.len();
         self.signature.push(0);
@@ -229,6 +230,7 @@ impl Line {
 
     /// Returns the position where the field's type must be written. An envelope field of the wrong type becomes an
     /// ordinary field.
+    #[inline(always)]
     fn field(&mut self, key: Key) -> usize {
         match key {
             Key::Field(at) => at,
@@ -239,12 +241,14 @@ impl Line {
         }
     }
 
+    #[inline(always)]
     fn end(&mut self, at: usize, raw: Raw) {
         self.signature[at] = raw as u8;
         self.ends.push(self.values.len());
     }
 
     /// Stores `value` in the event's envelope if it belongs there, and returns whether it was consumed.
+    #[inline(always)]
     fn take_head(&mut self, key: Key, value: ValueRef<'_>) -> bool {
         match key {
             Key::Field(_) => return false,
@@ -289,7 +293,7 @@ impl Line {
     }
 
     /// Stores a value that is not a list or a map.
-    #[inline]
+    #[inline(always)]
     pub(super) fn scalar(&mut self, key: Key, value: ValueRef<'_>) {
         if self.take_head(key, value) {
             return;

@@ -24,7 +24,7 @@ pub(super) fn unit(name: &str) -> Option<u64> {
 }
 
 /// Reads the timestamps of one run. The first nonzero number determines the unit of all.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Clock {
     /// The header's unit.
     pub(super) declared: Option<u64>,

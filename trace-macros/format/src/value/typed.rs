@@ -19,7 +19,12 @@ pub enum Id<'a> {
 
 impl<'a> Id<'a> {
     /// Parses an id.
+    #[inline]
     pub fn parse(text: &'a str) -> Self {
+        if matches!(text.as_bytes(), [b'-' | b'0'..=b'9', ..]) { Id::parse_number(text) } else { Id::Text(text) }
+    }
+
+    fn parse_number(text: &'a str) -> Self {
         let canonical = !text.is_empty()
             && text.len() <= 20
             && text.bytes().all(|byte| byte.is_ascii_digit())

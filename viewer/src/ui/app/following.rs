@@ -13,7 +13,6 @@ use super::{App, Attempt};
 use crate::args::At;
 use crate::data::run::Run;
 use crate::data::scene::Scene;
-use crate::input::folder;
 use crate::input::follow::Watch;
 
 /// The pause after a reload, as a multiple of the reload's duration. It leaves most of the CPU to the traced program.
@@ -35,7 +34,7 @@ pub(super) struct Following {
 impl Following {
     fn new(context: &Context, paths: Vec<PathBuf>) -> Following {
         let wake = context.clone();
-        let watch = Watch::start(&folder::with_logs(&paths, &mut Vec::new()), move || wake.request_repaint());
+        let watch = Watch::start(&paths, move || wake.request_repaint());
         let read = watch.now().bytes;
         Following { paths, watch, read, begun: Instant::now(), took: Duration::ZERO, held_back: None }
     }

@@ -43,7 +43,7 @@ impl Writer {
             events.push(Event::new("log"));
         }
         for event in &mut events {
-            event.set_default("level", entry.level);
+            event.set_default_level(entry.level);
             if !event.is("log") {
                 event.set_default("text", Some(entry.text.as_str()));
                 continue;

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 
 use super::line::Line;
+use crate::by_writer::ByWriter;
 use crate::event::Event;
 use crate::output::Output;
 use crate::print::continued::Records;
@@ -26,7 +27,7 @@ pub(super) struct Peers {
     /// `None` before the first line.
     writers: Option<Writers>,
     /// The peers that each container, unit or pod, or else the whole file, has named as its author.
-    subjects: BTreeMap<String, BTreeSet<Subject>>,
+    subjects: ByWriter<BTreeSet<Subject>>,
     records: Records,
     unread: Unread,
 }
@@ -73,7 +74,7 @@ impl Peers {
     pub(super) fn author(&mut self, subject: Subject, line: &Line<'_>, out: &Output) -> &mut Peer {
         let record = &line.record;
         if !self.subjects.get(writer_of(record)).is_some_and(|subjects| subjects.contains(&subject)) {
-            self.subjects.entry(writer_of(record).to_owned()).or_default().insert(subject.clone());
+            self.subjects.get_or_insert_with(writer_of(record), BTreeSet::new).insert(subject.clone());
         }
         self.unread.count(record, true, record.time.is_some(), out);
         let peer = find_or_add(&mut self.peers, subject, record.time);
@@ -146,7 +147,7 @@ fn find_or_add(peers: &mut BTreeMap<Subject, Peer>, subject: Subject, time: Opti
 /// Collects the `subjects` at the start of the file, so that the lines before the first of them have their peer too.
 fn survey(
     subject: fn(&Line<'_>) -> Option<Subject>,
-    subjects: &mut BTreeMap<String, BTreeSet<Subject>>,
+    subjects: &mut ByWriter<BTreeSet<Subject>>,
     out: &mut Output,
 ) -> Writers {
     let head = out.preview.clone();
@@ -154,7 +155,7 @@ fn survey(
     let mut records = Vec::new();
     for line in head.lines().map(|line| Line::parse(line, &writers)) {
         if let Some(subject) = subject(&line) {
-            subjects.entry(writer_of(&line.record).to_owned()).or_default().insert(subject);
+            subjects.get_or_insert_with(writer_of(&line.record), BTreeSet::new).insert(subject);
         }
         records.push(line.record);
     }
@@ -192,7 +193,7 @@ impl Peer {
             event.set("term", term);
         }
         self.add_scope(&mut event);
-        event.set_default("level", self.level);
+        event.set_default_level(self.level);
         out.event(event);
     }
 

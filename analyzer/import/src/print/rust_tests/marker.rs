@@ -1,8 +1,8 @@
 //! Recognizes the status lines that Rust's test harness (libtest), Cargo and nextest print around a test's own output,
 //! such as `running 3 tests` or `test NAME ... FAILED`.
 
-use crate::print::harness::MAX_NAME;
-use crate::text::word;
+use crate::print::harness::{MAX_NAME, first_of_marker};
+use crate::text::{trim, word};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Status {
@@ -66,8 +66,14 @@ pub(super) enum Marker<'a> {
 
 impl<'a> Marker<'a> {
     pub(super) fn parse(line: &'a str) -> Option<Self> {
-        let line = line.trim();
-        let (first, rest) = word(line);
+        let line = trim(line);
+        // With `--quiet`.
+        if let Some(name) = line.strip_suffix(" --- FAILED")
+            && !line.starts_with("test ")
+        {
+            return Some(Marker::Test(test_name(name)?, "FAILED"));
+        }
+        let (first, rest) = first_of_marker(line)?;
         let (second, after) = word(rest);
         let marker = match (first, second) {
             ("running", count) if matches!(after, "test" | "tests") => Marker::Suite(count.parse().ok()?),
@@ -77,8 +83,6 @@ impl<'a> Marker<'a> {
                 let (name, rest) = rest.split_once(" ... ").or_else(|| Some((rest.strip_suffix(" ...")?, "")))?;
                 Marker::Test(test_name(name)?, rest.trim())
             }
-            // With `--quiet`.
-            _ if line.ends_with(" --- FAILED") => Marker::Test(test_name(line.strip_suffix(" --- FAILED")?)?, "FAILED"),
             ("----", _) => Marker::Output(test_name(rest.strip_suffix(" stdout ----")?)?),
             ("failures:" | "successes:", "") => Marker::List,
             ("error:", "test" | "doctest") if after.starts_with("failed,") || after == "run failed" => {

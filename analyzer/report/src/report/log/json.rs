@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::io::{self, Write};
 
-use peerscope_trace::model::Trace;
+use peerscope_trace::model::{EventId, Trace};
 use serde::Serialize;
 
 use super::fields::Fields;
@@ -14,7 +14,7 @@ use super::{Filtered, Options, describe, filed_term, time_of_day_of};
 struct LineDto<'r> {
     /// The event's number, which is known only for a whole trace.
     #[serde(skip_serializing_if = "Option::is_none")]
-    event: Option<u32>,
+    event: Option<u64>,
     ts: u64,
     /// The timestamp in the file, if clock alignment changed it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -34,7 +34,7 @@ struct LineDto<'r> {
     name: Option<&'r str>,
     /// The send that this receive without an id probably belongs to.
     #[serde(skip_serializing_if = "Option::is_none")]
-    guessed: Option<u32>,
+    guessed: Option<u64>,
     src: Option<&'r str>,
     test: Option<Cow<'r, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -47,20 +47,21 @@ struct LineDto<'r> {
 /// # Errors
 /// If writing to `out` fails.
 pub fn write_json(trace: &Trace, options: &Options, out: &mut dyn Write) -> io::Result<()> {
-    Filtered::new(trace, options, &|_| true).write_json(out, true)
+    Filtered::new(trace, options, &|_| true).write_json(out, Some(0))
 }
 
 impl Filtered<'_> {
-    /// Writes one JSON object per event. Events are numbered only if the trace `is_whole`, not the latest part of a
-    /// running program's.
+    /// Writes one JSON object per event. They are numbered from `first`. The numbers in the latest part of a running
+    /// program's trace are unknown.
     ///
     /// # Errors
     /// If writing to `out` fails.
-    pub fn write_json(self, out: &mut dyn Write, is_whole: bool) -> io::Result<()> {
+    pub fn write_json(self, out: &mut dyn Write, first: Option<u64>) -> io::Result<()> {
+        let number = |event: EventId| Some(first? + u64::from(event.0));
         let trace = self.trace;
         for event in self.events() {
             let line = LineDto {
-                event: is_whole.then_some(event.id().0),
+                event: number(event.id()),
                 ts: event.ts(),
                 own_ts: (!trace.source(event.source()).clock.is_none()).then(|| event.own_ts()),
                 sim: event.sim(),
@@ -71,7 +72,7 @@ impl Filtered<'_> {
                 kind: event.kind_name(),
                 text: describe(event),
                 name: primitive_of(event).and_then(|primitive| primitive.label.or(primitive.recorded)),
-                guessed: if is_whole { trace.pairs().send_of(event.id()).map(|send| send.0) } else { None },
+                guessed: trace.pairs().send_of(event.id()).and_then(number),
                 src: event.src(),
                 test: event.test().map(|test| trace.tests().name(test)),
                 cluster: event.cluster().map(|cluster| trace.clusters().id(cluster).to_string()),

@@ -34,14 +34,14 @@ pub(crate) fn line_of<'a>(event: Event<'a>, peer: Option<&'a str>, message: &'a 
     let level = own_level(event);
     let is_log_line = event.kind() == Some(Kind::Log);
     // The message of a panic says what it is.
-    let has_own_topic = is_log_line && !matches!(event.topic(), Some(PANIC_TOPIC | PRINTED_TOPIC));
+    let own_topic = || event.topic().filter(|topic| !matches!(*topic, PANIC_TOPIC | PRINTED_TOPIC));
     let term = filed_term(event);
     Line {
         peer,
-        term: term.or(guessed_term(event)),
+        term: term.or_else(|| guessed_term(event)),
         next_term: next_term(event),
         is_term_guessed: term.is_none(),
-        topic: if has_own_topic { event.topic() } else { None },
+        topic: if is_log_line { own_topic() } else { None },
         level: if is_log_line { level } else { level.or(event.kind().map(Level::of)) },
         message,
     }

@@ -25,7 +25,7 @@ pub fn is_in_term(event: Event<'_>, term: u64) -> bool {
 }
 
 /// The term that an importer guessed from a log message.
-pub(super) fn guessed_term(event: Event<'_>) -> Option<u64> {
+pub(crate) fn guessed_term(event: Event<'_>) -> Option<u64> {
     event.field("guessed_term")
 }
 

@@ -105,12 +105,17 @@ impl Condition {
     pub(super) fn holds<'t>(&self, facts: &Facts<'t>, event: Event<'t>, has_text: &dyn Fn(&str) -> bool) -> bool {
         match self {
             Condition::Key(key, values) => values.iter().any(|value| key.has(event, value)),
-            Condition::Term(ranges) => event.term().is_some_and(|term| ranges.iter().any(|it| it.contains(&term.0))),
+            Condition::Term(ranges) => term_of(event).is_some_and(|term| ranges.iter().any(|it| it.contains(&term))),
             Condition::Field(comparison) => comparison.holds(facts, event),
             Condition::Lasts(relation, ns) => lasts(facts, event).is_some_and(|own| own.cmp(ns) == *relation),
             Condition::Text(text) => has_text(text),
         }
     }
+}
+
+/// The term of the event's peer, or else the one that an imported line shows.
+pub(super) fn term_of(event: Event<'_>) -> Option<u64> {
+    event.term().map(|term| term.0).or_else(|| crate::report::log::guessed_term(event))
 }
 
 impl Key {

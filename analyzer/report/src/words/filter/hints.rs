@@ -4,7 +4,7 @@ use peerscope_detect::facts::Facts;
 use peerscope_trace::model::Event;
 use rustc_hash::FxHashSet;
 
-use super::condition::{Condition, KEYS, Key};
+use super::condition::{Condition, KEYS, Key, term_of};
 use super::{Matcher, Query, Texts, Word};
 use crate::plumbing::Plumbing;
 use crate::words::{field, names};
@@ -48,7 +48,7 @@ fn alternatives<'t>(word: &Word, facts: &Facts<'t>, events: &[Event<'t>]) -> Opt
             listed("available", all, wanted.first().map_or("", String::as_str))
         }
         Condition::Term(_) => {
-            let terms = events.iter().filter_map(|event| event.term());
+            let terms = events.iter().filter_map(|event| term_of(*event));
             listed("available", terms.map(|term| term.to_string()), "")
         }
         Condition::Field(comparison) => match values(&comparison.field) {

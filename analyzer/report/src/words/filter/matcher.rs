@@ -68,6 +68,8 @@ impl<'a, 't> Matcher<'a, 't> {
 
 fn prepare(word: &Word, trace: &Trace) -> (By, Vec<Option<bool>>) {
     let results: Vec<Option<bool>> = match &word.condition {
+        // Each line of a log has its own term.
+        Condition::Term(_) if trace.sources().iter().any(|it| it.is_imported()) => vec![None; trace.shapes().count()],
         Condition::Key(Key::Peer | Key::Test, _) | Condition::Term(_) => {
             return (By::Scope, vec![None; trace.base_scopes().len()]);
         }

@@ -243,3 +243,45 @@ fn missing_files_and_json_lines_may_grow() {
     let grown = growth.look();
     assert!(begun.bytes > 0 && grown.bytes > begun.bytes && grown.goes_on, "{begun:?} {grown:?}");
 }
+
+/// Appends to a file, which need not exist.
+fn append(path: &Path, text: &str) {
+    use std::io::Write;
+    File::options().create(true).append(true).open(path).unwrap().write_all(text.as_bytes()).unwrap();
+}
+
+fn next_lines(run: &mut Follow) -> Vec<String> {
+    let trace = run.next(None).expect("a part");
+    let peer = |event: crate::model::Event<'_>| event.peer().map(|peer| trace.peers().name(peer)).unwrap_or_default();
+    trace.events().filter_map(|event| Some(format!("{} {}", peer(event), event.field::<&str>("msg")?))).collect()
+}
+
+#[test]
+fn a_folder_of_logs_is_followed_through_new_files_torn_lines_and_truncation() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let [one, two] = ["node1.log", "node2.log"].map(|name| folder.path().join(name));
+    let mut run = Follow::with_logs(&[folder.path().to_owned()], &[]);
+    assert_eq!((next_lines(&mut run).len(), run.writers()), (0, Writers::NotYet));
+
+    append(&one, "2026/03/02 10:00:02 second\n2026/03/02 10:00:03 th");
+    append(&two, "2026/03/02 10:00:01 first\n");
+    assert_eq!(next_lines(&mut run), ["2 first", "1 second"]);
+    append(&one, "ird\n");
+    assert_eq!(next_lines(&mut run), ["1 third"]);
+
+    std::fs::write(&one, "2026/03/02 10:00:04 again\n").expect("written");
+    assert_eq!(next_lines(&mut run), ["1 again"]);
+    assert_eq!((next_lines(&mut run).len(), run.writers()), (0, Writers::Running));
+    assert!(Follow::new(folder.path()).next(None).expect("a part").is_empty());
+}
+
+#[test]
+fn json_lines_are_followed_until_their_process_ends() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("run.jsonl");
+    append(&path, "{\"ts\":1,\"peer\":0,\"kind\":\"log\",\"msg\":\"up\"}\n");
+    let mut run = Follow::with_logs(std::slice::from_ref(&path), &[]);
+    assert_eq!((next_lines(&mut run), run.writers()), (vec!["0 up".to_owned()], Writers::Running));
+    append(&path, "{\"ts\":2,\"kind\":\"process.end\",\"how\":\"exit 0\"}\n");
+    assert_eq!((run.next(None).expect("a part").len(), run.writers()), (1, Writers::Ended));
+}

@@ -1,113 +1,75 @@
-//! Reads standard input while it is still being written.
-//!
-//! The format of a log and its convention for peers show only in its lines. So each time, all text so far is read again,
-//! exactly as a file would be. The pauses between those reads grow with the time that they take.
+//! Reads a pipe with a time limit, so that its lines can be shown while it is still being written.
 
 use std::io::{self, Read};
-use std::path::Path;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::{Duration, Instant};
 
-use peerscope_format::wire::Image;
-use peerscope_import::Rule;
-
-use super::Siblings;
-use crate::read::content::{self, Opened};
-use crate::read::progress::Progress;
-
-/// Input that ends within this time, such as that of `cat`, is read only once.
-const FIRST_PAUSE: Duration = Duration::from_millis(500);
-/// Short enough to look immediate.
-const MIN_PAUSE: Duration = Duration::from_millis(100);
-/// A pause is this many times as long as the read before it, to leave the CPU to the writer.
-const PAUSE_PER_READ: u32 = 4;
-
-/// Reads standard input to its end, so that `-` can then be opened. Meanwhile it calls `grown` with all complete lines
-/// so far, whenever there are new ones. It stops at the first error of `grown`, and returns that.
-pub(in crate::read) fn watch_stdin(rules: &[Rule], grown: &mut dyn FnMut(Image) -> io::Result<()>) -> io::Result<()> {
-    let mut result = Ok(());
-    let mut show = |text: &[u8]| {
-        // The lines so far may have no known format yet. If none ever has, opening `-` reports that.
-        if let Some(image) = image_of(text, rules) {
-            result = grown(image);
-        }
-        result.is_ok()
-    };
-    content::stdin_through(Tee::new(io::stdin(), FIRST_PAUSE, &mut show));
-    result
-}
-
-fn image_of(text: &[u8], rules: &[Rule]) -> Option<Image> {
-    let opened = Opened::of_text(text)?;
-    let imported = super::read(opened, Path::new("-"), &Siblings::default(), rules, &Progress::new());
-    imported.ok().map(|imported| imported.image)
-}
-
-/// Passes its input on, and now and then shows the complete lines so far.
-struct Tee<'s> {
+pub(in crate::read) struct Pipe {
     chunks: Receiver<io::Result<Vec<u8>>>,
-    text: Vec<u8>,
-    /// How much of `text` has been passed on, and how much has been shown.
-    passed: usize,
-    shown: usize,
-    due: Instant,
-    /// Returns whether to continue.
-    show: &'s mut dyn FnMut(&[u8]) -> bool,
 }
 
-impl<'s> Tee<'s> {
-    fn new(input: impl Read + Send + 'static, pause: Duration, show: &'s mut dyn FnMut(&[u8]) -> bool) -> Tee<'s> {
-        Tee { chunks: chunks_of(input), text: Vec::new(), passed: 0, shown: 0, due: Instant::now() + pause, show }
+/// Why [`Pipe::gather`] has returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::read) enum Stop {
+    Full,
+    Time,
+    End,
+}
+
+impl Pipe {
+    /// Reads `input` on a thread of its own, because a read cannot have a time limit.
+    pub(in crate::read) fn new(mut input: impl Read + Send + 'static) -> Pipe {
+        let (sender, chunks) = sync_channel(16);
+        std::thread::spawn(move || {
+            let mut buffer = vec![0; 64 << 10];
+            loop {
+                let chunk = match input.read(&mut buffer) {
+                    Ok(0) => return,
+                    Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+                    result => result.map(|length| buffer[..length].to_vec()),
+                };
+                if sender.send(chunk).is_err() {
+                    return;
+                }
+            }
+        });
+        Pipe { chunks }
     }
 
-    fn show_new_lines(&mut self) -> io::Result<()> {
-        let begin = Instant::now();
-        if let Some(last) = self.text[self.shown..].iter().rposition(|byte| *byte == b'\n') {
-            self.shown += last + 1;
-            if !(self.show)(&self.text[..self.shown]) {
-                return Err(io::Error::other("its lines cannot be shown"));
+    /// Waits for input, and appends to `text` what arrives within `time` after that, up to about `size` bytes.
+    pub(in crate::read) fn gather(&self, text: &mut Vec<u8>, size: usize, time: Duration) -> io::Result<Stop> {
+        let full = text.len() + size;
+        let Ok(first) = self.chunks.recv() else { return Ok(Stop::End) };
+        text.extend(first?);
+        let due = Instant::now() + time;
+        while text.len() < full {
+            match self.chunks.recv_timeout(due.saturating_duration_since(Instant::now())) {
+                Ok(chunk) => text.extend(chunk?),
+                Err(RecvTimeoutError::Timeout) => return Ok(Stop::Time),
+                Err(RecvTimeoutError::Disconnected) => return Ok(Stop::End),
             }
         }
-        self.due = Instant::now() + MIN_PAUSE.max(PAUSE_PER_READ * begin.elapsed());
-        Ok(())
+        Ok(Stop::Full)
+    }
+
+    /// All input that has not been gathered.
+    pub(in crate::read) fn into_rest(self) -> impl Read {
+        Rest { chunks: self.chunks, chunk: io::Cursor::default() }
     }
 }
 
-impl Read for Tee<'_> {
+struct Rest {
+    chunks: Receiver<io::Result<Vec<u8>>>,
+    chunk: io::Cursor<Vec<u8>>,
+}
+
+impl Read for Rest {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.passed == self.text.len() {
-            if Instant::now() >= self.due {
-                self.show_new_lines()?;
-            }
-            match self.chunks.recv_timeout(self.due.saturating_duration_since(Instant::now())) {
-                Ok(chunk) => self.text.extend(chunk?),
-                Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => return Ok(0),
-            }
+        if self.chunk.position() == self.chunk.get_ref().len() as u64 {
+            self.chunk = io::Cursor::new(self.chunks.recv().unwrap_or(Ok(Vec::new()))?);
         }
-        let length = (&self.text[self.passed..]).read(buffer)?;
-        self.passed += length;
-        Ok(length)
+        self.chunk.read(buffer)
     }
-}
-
-/// Reads `input` on a thread of its own, because a read cannot have a time limit.
-fn chunks_of(mut input: impl Read + Send + 'static) -> Receiver<io::Result<Vec<u8>>> {
-    let (sender, chunks) = sync_channel(16);
-    std::thread::spawn(move || {
-        let mut buffer = vec![0; 64 << 10];
-        loop {
-            let chunk = match input.read(&mut buffer) {
-                Ok(0) => return,
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-                result => result.map(|length| buffer[..length].to_vec()),
-            };
-            if sender.send(chunk).is_err() {
-                return;
-            }
-        }
-    });
-    chunks
 }
 
 #[cfg(test)]
@@ -117,22 +79,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn complete_lines_are_shown_before_the_input_ends_and_all_bytes_are_passed_on() {
+    fn text_is_gathered_before_the_input_ends_and_the_rest_is_not_lost() {
         let (reader, mut writer) = io::pipe().expect("a pipe");
         writer.write_all(b"one\ntw").expect("written");
-        let mut writer = Some(writer);
-        let mut first = Vec::new();
-        // The input ends only after its first line has been shown.
-        let mut show = |text: &[u8]| {
-            if let Some(mut writer) = writer.take() {
-                first = text.to_vec();
-                writer.write_all(b"o").expect("written");
-            }
-            true
-        };
-        let mut all = String::new();
-        Tee::new(reader, Duration::ZERO, &mut show).read_to_string(&mut all).expect("read");
-        assert_eq!(first, b"one\n");
-        assert_eq!(all, "one\ntwo");
+        let pipe = Pipe::new(reader);
+        let mut text = Vec::new();
+        assert_eq!(pipe.gather(&mut text, 100, Duration::ZERO).expect("read"), Stop::Time);
+        assert_eq!(text, b"one\ntw");
+        writer.write_all(b"o").expect("written");
+        drop(writer);
+        pipe.into_rest().read_to_end(&mut text).expect("read");
+        assert_eq!(text, b"one\ntwo");
     }
 }

@@ -14,7 +14,7 @@ use peerscope_import::Rule;
 use super::split::{self, Unrelated, has_same_mark, is_marked};
 use super::{FAR_APART_S, apart, before, enumerate};
 use crate::model::{SourceId, Trace};
-use crate::read::{Error, Outline, ProblemKind, Progress, Reading, clocks, files, open_with, read};
+use crate::read::{Error, Outline, ProblemKind, Progress, Reading, clocks, files, open_with, read, with_logs};
 use crate::text::count;
 
 /// The most files beside a trace whose headers are compared with its own.
@@ -28,7 +28,7 @@ pub struct Meant {
     pub runs: Vec<Vec<PathBuf>>,
 }
 
-/// As [`open_with`], but a single path stands for one whole run.
+/// As [`open_with`], but a single path stands for one whole run, and a folder without traces for its logs.
 ///
 /// # Errors
 /// As [`open_with`].
@@ -38,8 +38,12 @@ pub fn open_meant(
     progress: &Progress,
     outlined: Option<&mut dyn FnMut(Outline)>,
 ) -> Result<Meant, Error> {
-    let [path] = paths else {
-        let reading = open_with(paths, rules, progress, outlined)?;
+    let mut notes = Vec::new();
+    let files = with_logs(paths, rules, &mut notes);
+    let single = if files == paths { paths } else { &[] };
+    let [path] = single else {
+        let mut reading = open_with(&files, rules, progress, outlined)?;
+        reading.notes.extend(notes);
         let runs = match looks_like_several_runs(&reading) {
             true => runs_to_check(&reading, split::runs(&reading.trace, Unrelated::SameRun)),
             false => Vec::new(),
@@ -61,7 +65,6 @@ pub fn open_meant(
     let latest = runs.len().saturating_sub(1);
     let index = runs.iter().position(|run| paths_of(trace, run).contains(path)).unwrap_or(latest);
     let own = runs.get(index).map(|run| paths_of(trace, run)).unwrap_or_default();
-    let mut notes = Vec::new();
     if runs.len() > 1 && is_folder {
         notes.push(format!("holds {}; read only the latest: {}", count(runs.len(), "run"), names(&own)));
     } else if runs.len() > 1 {

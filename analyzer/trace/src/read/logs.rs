@@ -1,31 +1,36 @@
-//! Finds the logs in a folder that has no trace. The reader takes only traces from a folder, and logs by name.
+//! Finds the logs in a folder that has no trace.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::data::words::names;
+use peerscope_import::{Origin, Rule};
 
-const TRACES: &[&str] = &["pscope", "jsonl", "ndjson"];
+use super::content::Opened;
+use super::files::EXTENSIONS;
+use super::import::log_format;
+use super::runs::enumerate;
+use crate::text::count;
+
 /// The extensions of logs. A later group counts only if the folder has no file of an earlier one, because a `.txt`
 /// beside a `.log` is more likely a note than a log.
-const LOGS: [&[&str]; 3] = [&["log"], &["out", "err", "stdout", "stderr"], &["txt", "json"]];
-/// The most skipped files that a note names.
-const MAX_NAMED: usize = 3;
+const LOGS: [&[&str]; 3] = [&["log"], &["out", "err", "stdout", "stderr"], DOUBTFUL];
+/// Such a file is a log only if its content says so.
+const DOUBTFUL: &[&str] = &["txt", "json"];
 
 /// Replaces each folder of logs in `paths` by its logs. Adds a note about the files in it that are skipped.
-pub(crate) fn with_logs(paths: &[PathBuf], notes: &mut Vec<String>) -> Vec<PathBuf> {
-    paths.iter().flat_map(|path| logs_in(path, notes).unwrap_or_else(|| vec![path.clone()])).collect()
+pub fn with_logs(paths: &[PathBuf], rules: &[Rule], notes: &mut Vec<String>) -> Vec<PathBuf> {
+    paths.iter().flat_map(|path| logs_in(path, rules, notes).unwrap_or_else(|| vec![path.clone()])).collect()
 }
 
 /// Returns `None` unless `folder` has logs and no trace. The reader then reports what is wrong with it, if anything.
-fn logs_in(folder: &Path, notes: &mut Vec<String>) -> Option<Vec<PathBuf>> {
+pub(super) fn logs_in(folder: &Path, rules: &[Rule], notes: &mut Vec<String>) -> Option<Vec<PathBuf>> {
     let entries = fs::read_dir(folder).ok()?.flatten();
     let visible = entries.filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
     // This leaves out pipes, which might never end.
     let mut files = Vec::from_iter(visible.map(|entry| entry.path()).filter(|path| path.is_file()));
     files.sort();
     let has_any = |extensions: &[&str]| files.iter().any(|file| has_extension(file, extensions));
-    if has_any(TRACES) {
+    if has_any(EXTENSIONS) {
         return None;
     }
     let extensions = LOGS.into_iter().find(|extensions| has_any(extensions))?;
@@ -39,17 +44,29 @@ fn logs_in(folder: &Path, notes: &mut Vec<String>) -> Option<Vec<PathBuf>> {
         if is_copy || is_of_viewer {
             continue;
         }
-        if has_extension(&file, extensions) {
+        if has_extension(&file, extensions) && (extensions != DOUBTFUL || is_log(&file, rules)) {
             logs.push(file);
         } else {
-            skipped.push(names::name(&name));
+            skipped.push(name.into_owned());
         }
     }
+    if logs.is_empty() {
+        return None;
+    }
     if !skipped.is_empty() {
-        let read = names::count(logs.len(), "log");
-        notes.push(format!("read {read} of the folder, and skipped {}", names::enumerate(&skipped, MAX_NAMED)));
+        notes.push(format!(
+            "{}: read {}, and skipped {}",
+            folder.display(),
+            count(logs.len(), "log"),
+            enumerate(&skipped)
+        ));
     }
     Some(logs)
+}
+
+fn is_log(file: &Path, rules: &[Rule]) -> bool {
+    let Ok(Opened { head, .. }) = Opened::new(file) else { return false };
+    log_format(&head, rules).or_else(|| peerscope_import::detect_bare_log(&head, &Origin::new(file, &[]))).is_some()
 }
 
 /// Whether `file` has one of `extensions`, apart from the endings of rotation and compression, as in `a.log.1.gz`.
@@ -67,9 +84,10 @@ mod tests {
     /// The names that are read of a folder with these files, and the notes. The folder itself is the empty name.
     fn read(files: &[&str]) -> (String, String) {
         let folder = tempfile::tempdir().expect("a folder");
-        files.iter().for_each(|file| fs::write(folder.path().join(file), "").expect("a file"));
+        let text_of = |file: &str| if file.starts_with("notes") { "words" } else { "10:00:00 up" };
+        files.iter().for_each(|file| fs::write(folder.path().join(file), text_of(file)).expect("a file"));
         let mut notes = Vec::new();
-        let paths = with_logs(&[folder.path().to_owned()], &mut notes);
+        let paths = with_logs(&[folder.path().to_owned()], &[], &mut notes);
         let names = paths.iter().map(|path| path.strip_prefix(folder.path()).expect("inside").display().to_string());
         (Vec::from_iter(names).join(" "), notes.concat())
     }
@@ -78,13 +96,15 @@ mod tests {
     fn logs_are_read_in_order_and_other_files_are_named() {
         let (logs, note) = read(&["b.log", "b.log.gz", "a.log.1.gz", "notes.txt", "log", ".hidden.log"]);
         assert_eq!(logs, "a.log.1.gz b.log");
-        assert_eq!(note, "read 2 logs of the folder, and skipped log and notes.txt");
+        assert!(note.ends_with(": read 2 logs, and skipped log and notes.txt"), "{note}");
         assert_eq!(read(&["1.txt", "0.txt"]), ("0.txt 1.txt".to_owned(), String::new()));
+        assert_eq!(read(&["1.txt", "notes.txt"]).0, "1.txt");
     }
 
     #[test]
     fn a_folder_with_a_trace_or_without_logs_is_left_to_the_reader() {
-        for files in [&["run.pscope", "output.log"][..], &["run.jsonl.gz", "a.log"], &["main.go"], &[]] {
+        for files in [&["run.pscope", "output.log"][..], &["run.jsonl.gz", "a.log"], &["main.go"], &["notes.txt"], &[]]
+        {
             assert_eq!(read(files), (String::new(), String::new()), "{files:?}");
         }
     }
