@@ -5,6 +5,7 @@
 //! a check pays only for the analyses that it needs.
 
 pub mod cluster;
+pub mod lines;
 pub(crate) mod raft;
 pub(crate) mod rpc;
 pub(crate) mod service;

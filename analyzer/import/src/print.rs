@@ -103,9 +103,7 @@ pub(crate) struct PrintLog {
     pretty: Vec<(u64, String)>,
     records: Records,
     unread: Unread,
-    text_lines: u64,
     structured_lines: u64,
-    has_events: bool,
     /// `None` before the first line.
     authors: Option<Authors>,
     memory: Memory,
@@ -183,7 +181,6 @@ impl PrintLog {
                 self.complete_log(record, event);
                 continue;
             }
-            self.has_events = true;
             out.exit = None;
             let names_its_scope = event.has("test") || event.has("cluster");
             let is_among_tests = self.has_parallel_tests || self.harness.parallel.overlap();
@@ -269,7 +266,7 @@ impl PrintLog {
         }
     }
 
-    /// One line on what was guessed and what was not checked, with the remedy for both.
+    /// One line on what was guessed, with the remedy.
     fn guesses(&self) -> Option<String> {
         let bases = self.bases.iter().map(|basis| match basis {
             Basis::File => "file names",
@@ -285,16 +282,7 @@ impl PrintLog {
             guessed.push("terms from the text".to_owned());
         }
         let guessed = guessed.join(", and ");
-        let is_unchecked = self.text_lines > 0 && !self.has_events;
-        let (what, purpose) = match (guessed.is_empty(), is_unchecked) {
-            (true, false) => return None,
-            (true, true) => ("no detector checks plain log lines".to_owned(), "check them"),
-            (false, false) => (format!("guessed {guessed}"), "correct that"),
-            (false, true) => {
-                (format!("guessed {guessed}; no detector checks plain log lines"), "correct or check them")
-            }
-        };
-        Some(format!("{what}; to {purpose}, add a [[rule]] with a `pattern` to peerscope.toml"))
+        (!guessed.is_empty()).then(|| format!("guessed {guessed}; to correct that, add a [[rule]] to peerscope.toml"))
     }
 
     /// Converts the lines of a record in the `pretty` format.
@@ -348,7 +336,6 @@ impl PrintLog {
             }
         }
         if events.is_empty() {
-            self.text_lines += 1;
             let mut event = Event::new("log");
             self.complete_log(&record, &mut event);
             self.write(&record, event.has("peer"), [event], out);

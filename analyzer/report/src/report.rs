@@ -16,6 +16,7 @@ pub mod info;
 pub mod instrumentation;
 mod json;
 pub mod log;
+mod logs;
 pub mod markdown;
 pub mod moment;
 mod panics;
@@ -45,6 +46,7 @@ pub use self::build::unexpected_problems;
 pub use self::ci::Invocation;
 pub use self::groups::Group;
 pub use self::json::write as write_json;
+pub use self::logs::Logs;
 pub use self::style::Style;
 pub use self::text::{UNLINKED, digest, write_without_next_steps};
 pub use peerscope_trace::text::duration;
@@ -98,6 +100,8 @@ pub struct Report {
     pub suppressed: u64,
     /// Whether text output shows simulated time for events that carry it.
     pub simulated: bool,
+    /// What the files show besides findings, if they are the imported logs of one run.
+    pub logs: Option<Logs>,
 }
 
 /// A summary of one trace file.
@@ -423,11 +427,18 @@ impl Report {
         self.findings.is_empty() && !self.has_clean_detector() && self.unseen.contains(&build::unseen::CHECKABLE_EVENTS)
     }
 
-    /// Ignores `leaked-task` where there is no task to leak.
+    /// Whether `logged-crash` has read the lines of a log.
+    pub(crate) fn has_looked_for_crashes(&self) -> bool {
+        let name = registry::LOGGED_CRASH;
+        let has_run = self.clean.contains(&name) || self.gaps.iter().any(|gap| gap.detector == name);
+        has_run && self.logs.as_ref().is_some_and(|logs| logs.has_lines)
+    }
+
+    /// Ignores `leaked-task` where there is no task to leak, and `logged-crash`, which any text can pass.
     pub(crate) fn has_clean_detector(&self) -> bool {
         let has_tasks = self.traces.iter().any(|trace| trace.tasks > 0);
         let can_leak = has_tasks && !self.unseen.contains(&build::unseen::CHECKABLE_EVENTS);
-        self.clean.iter().any(|name| can_leak || *name != registry::LEAKED_TASK)
+        self.clean.iter().any(|name| *name != registry::LOGGED_CRASH && (can_leak || *name != registry::LEAKED_TASK))
     }
 
     /// Adds the report of another run and renumbers its findings. A detector stays clean only if it is clean in both.
@@ -451,6 +462,7 @@ impl Report {
         for gap in &mut other.gaps {
             gap.traces = (0..other.traces.len()).map(|trace| first + trace).collect();
         }
+        self.logs = if first == 0 { other.logs } else { None };
         if first == 0 {
             (self.clean, self.idle, self.unseen) = (other.clean, other.idle, other.unseen);
         } else {

@@ -178,7 +178,8 @@ impl Track {
 
     /// The term of the role at `index`.
     pub fn term(&self, trace: &Trace, index: usize) -> Option<Term> {
-        trace.event(self.term_event(index)?).term()
+        let event = trace.event(self.term_event(index)?);
+        event.term().or_else(|| event.guessed_term())
     }
 
     /// The event that recorded the term of the role at `index`.

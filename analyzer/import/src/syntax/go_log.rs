@@ -178,7 +178,9 @@ pub(super) fn tag(text: &str) -> Option<(&str, &str)> {
     let (name, rest) = text.split_at(end);
     // Most tags end with a digit or a sign.
     let ends_with_letter = name.bytes().next_back().is_some_and(|last| last.is_ascii_alphabetic() || !last.is_ascii());
-    let is_word = ends_with_letter && name.chars().all(char::is_alphabetic) && name.bytes().any(|byte| !byte.is_ascii_uppercase());
+    let is_word = ends_with_letter
+        && name.chars().all(char::is_alphabetic)
+        && name.bytes().any(|byte| !byte.is_ascii_uppercase());
     let is_column = || matches!(rest.trim_ascii_start().as_bytes(), [b'-' | b'|', b' ', ..]);
     let is_tag = !is_word || is_column() || guess::is_peer_label(name);
     (is_tag && !name.is_empty()).then_some((name, rest))

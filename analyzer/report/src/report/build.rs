@@ -20,7 +20,7 @@ use peerscope_trace::read::{Problem, ProblemKind, Progress};
 use rustc_hash::FxHashSet;
 
 use super::excerpt::Excerpts;
-use super::{ClockNote, FindingNote, GapNote, Options, ProblemNote, Report, TraceNote, WitnessNote};
+use super::{ClockNote, FindingNote, GapNote, Logs, Options, ProblemNote, Report, TraceNote, WitnessNote};
 
 pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) -> Option<Report> {
     let (trace, problems) = (facts.trace(), facts.problems());
@@ -41,12 +41,13 @@ pub(super) fn report(facts: &Facts<'_>, options: &Options, progress: &Progress) 
         findings: self::findings(trace, options, findings),
         gaps,
         clean,
-        unseen: unseen::unseen(facts.coverage(), &idle).into_iter().chain(unseen::checkable_events(trace)).collect(),
+        unseen: unseen::unseen(facts.coverage(), &idle).into_iter().chain(unseen::checkable_events(facts)).collect(),
         idle,
         reported_elsewhere,
         skipped,
         suppressed: suppressed as u64,
         simulated: options.simulated,
+        logs: Logs::of(facts),
     })
 }
 

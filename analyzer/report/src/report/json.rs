@@ -8,7 +8,7 @@ use serde_json::ser::{CompactFormatter, Formatter, Serializer};
 
 use super::counts::json::CountsDto;
 use super::escape::is_unsafe;
-use super::{ClockNote, Detail, FindingNote, Format, GapNote, Group, Report, TraceNote, WitnessNote};
+use super::{ClockNote, Detail, FindingNote, Format, GapNote, Group, Logs, Report, TraceNote, WitnessNote};
 
 /// The entry in [`super::FORMATS`]. JSON ignores the style.
 pub(super) const FORMAT: Format = Format { name: "json", write: |report, out, _| report.write_json(out) };
@@ -25,6 +25,8 @@ struct Check<'r> {
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     skipped: &'r [&'static str],
     suppressed: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    logs: Option<&'r Logs>,
 }
 
 #[derive(Serialize)]
@@ -123,6 +125,7 @@ pub(super) fn check(report: &Report, out: &mut dyn Write, detail: Detail) -> io:
             reported_elsewhere: &report.reported_elsewhere,
             skipped: &report.skipped,
             suppressed: report.suppressed,
+            logs: report.logs.as_ref(),
         },
     )
 }

@@ -30,7 +30,6 @@ pub(crate) use self::describe::{describe_with, describe_with_arguments};
 pub use self::json::write_json;
 pub use self::misses::{Misses, misses};
 pub use self::page::{Page, numbered_page};
-pub(crate) use self::terms::guessed_term;
 pub use self::terms::{filed_term, is_in_term, next_term};
 
 use self::topics::topics_of;

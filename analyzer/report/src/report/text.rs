@@ -62,9 +62,11 @@ fn results(pen: &mut Pen<'_>, report: &Report, groups: &[Group], detail: Detail)
     verdict(pen, report, groups)?;
     files(pen, report, groups, detail.verbose)?;
     findings(pen, report, groups, detail.all || detail.verbose, "")?;
-    if !groups.is_empty() {
+    let logs = report.logs.as_ref().filter(|logs| !logs.is_empty());
+    if !groups.is_empty() || logs.is_some() {
         pen.end()?;
     }
+    logs.iter().try_for_each(|logs| logs.write(pen, detail.verbose))?;
     coverage::write(pen, report, detail.verbose)
 }
 
@@ -134,6 +136,9 @@ pub(crate) fn headline(report: &Report, groups: &[Group]) -> String {
     }
     let mut line = match groups.first().map(|group| &report.findings[group.shown]) {
         Some(first) => format!("{}; {}", parts.join(", "), lead(report, groups, first)),
+        None if report.checked_nothing() && report.has_looked_for_crashes() => {
+            "no crash is logged; no other detector can use plain lines".to_owned()
+        }
         None if report.checked_nothing() => "nothing was checked: no detector can use these events".to_owned(),
         None if report.gaps.iter().any(|gap| gap.kind == GapKind::Ends(Ending::Truncated)) => {
             "no findings up to where the trace is truncated".to_owned()

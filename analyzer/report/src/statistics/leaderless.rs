@@ -5,13 +5,14 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use peerscope_detect::facts::Role;
+use peerscope_detect::facts::{Facts, Role};
 use peerscope_format::vocabulary::{Kind, PeerStart};
-use peerscope_trace::model::{EventId, PeerId};
+use peerscope_trace::model::{EventId, PeerId, Source};
 use peerscope_trace::text::duration::{self, timestamp};
 use serde::Serialize;
 
-use super::{Clock, Counter};
+use super::{Clock, Counter, Wish};
+use crate::words::filter::Query;
 use crate::words::names;
 
 /// The text lists this many periods of a cluster, the longest ones.
@@ -62,6 +63,9 @@ impl Leaderless {
             let scope = trace.peers().scope(role.peer);
             let limit = scope.test.and_then(|_| test_ends.get(&scope.test)).copied().unwrap_or(last);
             clusters.entry((scope.test, scope.cluster)).or_default().extend(span(counter, role, limit));
+        }
+        if trace.sources().iter().all(Source::is_imported) {
+            clusters.values_mut().for_each(|spans| end_silent_leaders(counter, spans));
         }
         clusters.into_values().filter_map(|spans| Leaderless::of(counter, spans)).collect()
     }
@@ -148,6 +152,34 @@ fn span<'r>(counter: &Counter<'_, '_>, role: &'r Role, limit: EventId) -> Option
     let begin = counter.at(role.begin)?;
     let is_rough = ending.is_some_and(|ending| !ending.is_exact);
     (begin <= end).then_some(Span { role, begin, end, is_rough })
+}
+
+/// A log does not show when a peer is killed. So a leader counts until another peer stands for election, unless it
+/// logs more before the next leader begins.
+fn end_silent_leaders(counter: &Counter<'_, '_>, spans: &mut [Span<'_>]) {
+    let trace = counter.facts.trace();
+    let is_leader = |span: &Span<'_>| &*span.role.role == "leader";
+    let leaders = Vec::from_iter((0..spans.len()).filter(|place| is_leader(&spans[*place])));
+    for (number, &place) in leaders.iter().enumerate() {
+        let leader = spans[place].role;
+        let next = leaders.get(number + 1).copied();
+        let is_rival = |span: &&Span<'_>| &*span.role.role == "candidate" && span.role.peer != leader.peer;
+        let Some(rival) = spans[place..next.unwrap_or(spans.len())].iter().find(is_rival) else { continue };
+        let until = next.map_or(trace.len() as u32, |next| spans[next].role.begin.0);
+        let later = (rival.role.begin.0..until).rev().map(|id| trace.event(EventId(id)));
+        let last_sign =
+            later.filter(|event| event.peer() == Some(leader.peer)).find_map(|event| counter.at(event.id()));
+        spans[place].end = spans[place].end.min(last_sign.unwrap_or(rival.begin));
+    }
+}
+
+/// The time without a leader and the time that is observed, in ns, if the run has one cluster with several peers.
+pub(crate) fn time_without_leader(facts: &Facts<'_>) -> Option<(u64, u64)> {
+    let counter = Counter { facts, wish: &Wish::default(), query: &Query::default() };
+    let [cluster] = &Leaderless::all(&counter)[..] else { return None };
+    let first = facts.roles().all().first()?.peer;
+    let has_several_peers = facts.roles().all().iter().any(|role| role.peer != first);
+    (has_several_peers && cluster.observed_ns > 0).then_some((cluster.total_ns?, cluster.observed_ns))
 }
 
 /// Says why the cluster of `peer` may have had a leader that the trace does not show.

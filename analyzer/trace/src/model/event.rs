@@ -134,6 +134,12 @@ impl<'t> Event<'t> {
         self.base().term
     }
 
+    /// The term that a line of an imported log shows, or else the last one that a line of its peer has shown.
+    #[inline]
+    pub fn guessed_term(self) -> Option<Term> {
+        self.field("guessed_term")
+    }
+
     /// The task that recorded it.
     #[inline(always)]
     pub fn task(self) -> Option<TaskId> {

@@ -292,7 +292,7 @@ fn the_parts_of_a_long_log_have_the_events_of_the_whole() {
     fs::write(&path, String::from_iter((0..1500).map(line))).expect("written");
     let heads = |trace: &Trace| Vec::from_iter(trace.events().map(|event| (event.ts(), event.field::<u64>("line"))));
     let parts = Vec::from_iter(Stream::open(&path, &[]).expect("a long log").map(|part| part.expect("a part")));
-    let whole = open(&[path.clone()]).expect("a log");
+    let whole = open(std::slice::from_ref(&path)).expect("a log");
     assert_eq!(Vec::from_iter(parts.iter().flat_map(|part| heads(&part.trace))), heads(&whole.trace));
     assert_eq!(Vec::from_iter(parts.iter().map(|part| &part.notes)), [&Vec::new(), &whole.notes]);
 

@@ -63,7 +63,8 @@ pub(super) fn clusters<'f>(facts: &'f Facts<'_>) -> BTreeMap<PeerScope, Cluster<
     let mut ends = ends.into_iter().peekable();
     let mut roles = roles.iter().peekable();
     let mut reach = Reach { facts, states: PeerStates::new(trace), sides: vec![None; trace.peers().len()] };
-    for step in steps_with_downtime(trace, KINDS).map(Some).chain([None]) {
+    let kinds = if facts.roles().are_announced() { &[Kind::Log, Kind::TestEnd] } else { KINDS };
+    for step in steps_with_downtime(trace, kinds).map(Some).chain([None]) {
         while let Some((end, peer)) = ends.next_if(|(end, _)| step.is_none_or(|step| *end < step.event.id())) {
             clusters.entry(scope_of(peer)).and_modify(|cluster| cluster.update(&reach, end));
         }

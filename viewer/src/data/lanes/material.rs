@@ -128,7 +128,10 @@ impl<'f, 't> Material<'f, 't> {
     pub fn new(facts: &'f Facts<'t>, times: Times<'f>, clock: Times<'f>) -> Self {
         let trace = facts.trace();
         let peers = trace.peers().len();
-        let shelves = Shelves::new(trace);
+        let mut shelves = Shelves::new(trace);
+        if facts.roles().are_announced() {
+            shelves.add_announcements(facts);
+        }
         let known = Known::new(facts);
         let (holds, waits) = (Vec::from_iter(facts.holds().all()), Vec::from_iter(facts.waits().all()));
         let locks = trace.locks().len();
@@ -397,6 +400,14 @@ struct Shelves {
 }
 
 impl Shelves {
+    /// Adds the lines of a log that give their peers roles.
+    fn add_announcements(&mut self, facts: &Facts<'_>) {
+        for shelf in [&mut self.roles, &mut self.turns] {
+            shelf.extend(facts.roles().all().iter().map(|role| (role.peer.index(), role.begin)));
+            shelf.sort_by_key(|(_, event)| *event);
+        }
+    }
+
     fn new(trace: &Trace) -> Shelves {
         let mut shelves = Shelves {
             tests: Vec::new(),

@@ -138,6 +138,12 @@ impl<'m, 'f, 't> Band<'m, 'f, 't> {
             Some(Kind::Role) if let Some(role) = self.role_of(event.id()) => {
                 self.begin(event, role_look(&role.role), Some(role));
             }
+            Some(Kind::Log) if let Some(role) = self.role_of(event.id()) => {
+                // A leader whose line has no term has that of its candidacy.
+                let known = before.filter(|(term, _)| Some(*term) == role.term);
+                self.term = known.or(role.term.map(|term| (term, event.id())));
+                self.begin(event, role_look(&role.role), Some(role));
+            }
             _ if begins_incarnation => self.begin(event, Look::OtherRole, None),
             _ => self.other_event(event, before),
         }

@@ -3,6 +3,7 @@
 pub mod blocking_poll;
 pub mod future_not_polled;
 pub mod leaked_task;
+pub mod logged_crash;
 pub mod lost_waker;
 pub mod overdue_wait;
 pub mod pool_exhausted;

@@ -6,11 +6,15 @@ use peerscope_trace::model::Event;
 
 use crate::detect::registry;
 use crate::facts::Facts;
-use crate::finding::{Finding, Outcome, Severity};
+use crate::finding::{Finding, Gap, Outcome, Severity};
 
 /// The detectors of what a restart explains: it resets the commit index and the apply index.
 const RESET_BY_RESTART: &[&str] =
     &[registry::APPLY_GAP, registry::APPLY_REPEATED, registry::COMMIT_REGRESSION, registry::SNAPSHOT_REGRESSION];
+
+/// The detectors that can use roles which are guessed from sentences.
+const JUDGE_SENTENCES: &[&str] = &[registry::ELECTION_STORM, registry::TWO_LEADERS_IN_TERM];
+const ONLY_SENTENCES: &str = "votes, logs and messages, because the log has only sentences about them";
 
 const TERM: &str = "this assumes that `term` is the peer's own, not a message's; log that as `current_term`";
 const TEST: &str = "this assumes that the lines belong to one test; run it alone, with `go test -v -run NAME`";
@@ -18,6 +22,11 @@ const RESTART: &str = "this assumes that the peer did not restart; add a rule th
 
 /// Downgrades the errors of the detector or rule `name` that rest on a guess, and names the guess.
 pub(crate) fn apply(facts: &Facts<'_>, name: &str, outcome: &mut Outcome) {
+    let is_of_raft = registry::find(name).is_some_and(|detector| detector.matches("raft"));
+    if is_of_raft && !JUDGE_SENTENCES.contains(&name) && facts.roles().are_announced() {
+        *outcome =
+            Outcome::new(Vec::new(), vec![Gap::everywhere(ONLY_SENTENCES).advise("a [[rule]] makes events of lines")]);
+    }
     for finding in outcome.findings.iter_mut().filter(|finding| finding.severity() == Severity::Error) {
         if let Some(assumption) = assumption(facts, name, finding) {
             finding.downgrade();
@@ -49,7 +58,7 @@ fn assumption(facts: &Facts<'_>, name: &str, finding: &Finding) -> Option<&'stat
 }
 
 /// Whether `go test` has printed `line` without naming its test.
-fn is_of_unknown_test(line: Event<'_>) -> bool {
+pub(crate) fn is_of_unknown_test(line: Event<'_>) -> bool {
     let mut ends = line.trace().events_of(&[Kind::ProcessEnd]).filter(|end| end.source() == line.source());
     line.test().is_none() && line.cluster().is_none() && ends.any(|end| is_marked(end, Guess::Test))
 }

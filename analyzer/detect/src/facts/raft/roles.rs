@@ -8,6 +8,7 @@ use peerscope_format::vocabulary::{Body, Kind};
 use peerscope_trace::model::{Event, EventId, PeerId, Trace};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use crate::facts::lines::announcements::{self, Announcement};
 use crate::facts::trace::losses::lost_count;
 
 /// A time during which a peer's incarnation had one role in one term.
@@ -22,7 +23,7 @@ pub struct Role {
     pub role: Box<str>,
     /// The term, where known.
     pub term: Option<Term>,
-    /// The `role` event.
+    /// The `role` event, or the line of a log that announces it.
     pub begin: EventId,
     /// The event that ended it: the next `role`, a higher term (for a leader), the end of the incarnation, or a loss of
     /// events, after which the role is unknown.
@@ -58,6 +59,7 @@ pub struct Roles {
     /// The claims by peer, term, and whether they were restored.
     claimed: FxHashMap<(PeerId, Term, bool), EventId>,
     unknown_words: Vec<(PeerId, Box<str>, EventId)>,
+    are_announced: bool,
 }
 
 /// The roles that the vocabulary knows.
@@ -99,6 +101,10 @@ impl Roles {
                 led[life] = now.filter(|now| now.leader).and_then(|now| now.term);
             }
         }
+        for Announcement { event, peer, role, term } in announcements::all(trace) {
+            walk.found.are_announced = true;
+            walk.begin(trace.event(event), peer, role, term);
+        }
         let mut found = walk.found;
         for (place, role) in found.roles.iter().enumerate() {
             found.by_life.entry((role.peer, role.incarnation)).or_default().push(place as u32);
@@ -117,6 +123,11 @@ impl Roles {
     pub fn leading_at(&self, event: Event<'_>) -> Option<&Role> {
         let role = self.stated_at(event.peer()?, event.incarnation(), event.id())?;
         (&*role.role == "leader" && role.covers(event.id())).then_some(role)
+    }
+
+    /// Whether the roles are guessed from the sentences of a log.
+    pub fn are_announced(&self) -> bool {
+        self.are_announced
     }
 
     /// All roles, ordered by their first event.
@@ -225,7 +236,10 @@ impl Walk {
         if word.is_none() && self.unknown.insert((peer, role.into())) {
             self.found.unknown_words.push((peer, role.into(), event.id()));
         }
-        let role = word.unwrap_or(role);
+        self.begin(event, peer, word.unwrap_or(role), term);
+    }
+
+    fn begin(&mut self, event: Event<'_>, peer: PeerId, role: &str, term: Option<Term>) {
         let now = Now { role: self.found.roles.len(), leader: role == "leader", term };
         match self.now.insert((peer, event.incarnation()), now) {
             Some(before) => self.end(before.role, event.id()),

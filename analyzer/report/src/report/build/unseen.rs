@@ -2,9 +2,8 @@
 //! line why many detectors were not applicable.
 
 use peerscope_detect::detect::registry;
-use peerscope_detect::facts::Coverage;
+use peerscope_detect::facts::{Coverage, Facts};
 use peerscope_format::vocabulary::{Body, Kind};
-use peerscope_trace::model::Trace;
 
 /// The subjects that detectors check, each with the event kinds that show it.
 const THINGS: &[(&str, &[Kind])] = &[
@@ -41,7 +40,8 @@ pub(super) fn unseen(coverage: &Coverage, idle: &[(&'static str, &'static str)])
 pub(crate) const CHECKABLE_EVENTS: &str = "checkable events";
 
 /// [`CHECKABLE_EVENTS`], if the trace has none.
-pub(super) fn checkable_events(trace: &Trace) -> Option<&'static str> {
+pub(super) fn checkable_events(facts: &Facts<'_>) -> Option<&'static str> {
+    let trace = facts.trace();
     let is_imported = trace.sources().iter().all(|source| source.is_imported());
     let has_some = trace.events().any(|event| match event.kind() {
         None | Some(Kind::Log | Kind::Lost | Kind::ProcessEnd | Kind::TestBegin | Kind::TestPhase) => false,
@@ -52,5 +52,5 @@ pub(super) fn checkable_events(trace: &Trace) -> Option<&'static str> {
         Some(Kind::TaskBegin) => !is_imported,
         Some(_) => true,
     });
-    (!has_some).then_some(CHECKABLE_EVENTS)
+    (!has_some && !facts.roles().are_announced()).then_some(CHECKABLE_EVENTS)
 }

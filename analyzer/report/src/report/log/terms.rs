@@ -24,9 +24,8 @@ pub fn is_in_term(event: Event<'_>, term: u64) -> bool {
     filed_term(event).or_else(|| guessed_term(event)) == Some(term) || next_term(event) == Some(term)
 }
 
-/// The term that an importer guessed from a log message.
-pub(crate) fn guessed_term(event: Event<'_>) -> Option<u64> {
-    event.field("guessed_term")
+pub(super) fn guessed_term(event: Event<'_>) -> Option<u64> {
+    event.guessed_term().map(|term| term.0)
 }
 
 fn stated_term(event: Event<'_>) -> Option<u64> {

@@ -115,7 +115,7 @@ impl Condition {
 
 /// The term of the event's peer, or else the one that an imported line shows.
 pub(super) fn term_of(event: Event<'_>) -> Option<u64> {
-    event.term().map(|term| term.0).or_else(|| crate::report::log::guessed_term(event))
+    event.term().or_else(|| event.guessed_term()).map(|term| term.0)
 }
 
 impl Key {

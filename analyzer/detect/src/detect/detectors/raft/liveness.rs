@@ -4,6 +4,7 @@
 pub mod apply_stalled;
 pub mod commit_stalled;
 pub mod election_livelock;
+pub mod election_storm;
 pub mod follower_never_catches_up;
 pub mod higher_term_ignored;
 pub mod leader_churn;

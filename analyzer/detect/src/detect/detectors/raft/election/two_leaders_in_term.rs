@@ -6,6 +6,8 @@
 //! Some systems identify a leader by term *and* peer, so a term may have several. Their traces declare
 //! `"meta":{"leader-id":"term,peer"}` in the header, and this detector does not apply to them.
 
+mod announced;
+
 use std::collections::BTreeMap;
 
 use peerscope_format::value::Term;
@@ -76,6 +78,11 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     }
     terms.retain(|_, claims| claims.len() > 1);
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
+    if facts.roles().are_announced() {
+        terms.values().for_each(|claims| announced::judge(facts, claims, &mut outcome));
+        outcome.gaps.push(Gap::everywhere(announced::GAP));
+        return outcome;
+    }
     if !terms.is_empty() {
         let past = Past::new(facts);
         outcome.findings = terms.values().map(|claims| report(&past, claims)).collect();

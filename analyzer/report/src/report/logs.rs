@@ -1,0 +1,164 @@
+//! What imported logs show besides findings: who has led, the time without a leader, and the lines of level `error`.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use peerscope_detect::describe::Words;
+use peerscope_detect::facts::lines::{errors, has_lines};
+use peerscope_detect::facts::{Facts, Role};
+use peerscope_trace::model::{Event, Source};
+use peerscope_trace::text::{count, duration, time_of_day};
+use serde::Serialize;
+
+use super::escape::clip;
+use super::style::{Ink, Pen};
+use crate::statistics::time_without_leader;
+
+/// How many rows each list has by default.
+const MAX_ROWS: usize = 6;
+const MAX_TEXT: usize = 130;
+
+/// The summary of one run's logs.
+#[derive(Clone, Debug, Serialize)]
+pub struct Logs {
+    /// Whether they have any line that is only text.
+    #[serde(skip)]
+    pub(super) has_lines: bool,
+    /// Whether the roles are guessed from sentences.
+    roles_guessed: bool,
+    leaders: Vec<Leader>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    without_leader: Option<WithoutLeader>,
+    errors: Vec<ErrorLines>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Leader {
+    event: u32,
+    ts: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time_of_day: Option<String>,
+    term: Option<u64>,
+    peer: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cluster: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    test: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+struct WithoutLeader {
+    total_ns: u64,
+    observed_ns: u64,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct ErrorLines {
+    /// The first of them.
+    event: u32,
+    text: String,
+    count: usize,
+    peers: Vec<String>,
+    #[serde(skip)]
+    writers: String,
+}
+
+impl Logs {
+    /// Returns `None` unless the run consists of imported files.
+    pub(super) fn of(facts: &Facts<'_>) -> Option<Logs> {
+        let trace = facts.trace();
+        if trace.is_empty() || !trace.sources().iter().all(Source::is_imported) {
+            return None;
+        }
+        let roles = facts.roles();
+        let mut known = BTreeSet::new();
+        let is_new = |role: &&Role| role.term.is_none() || known.insert((role.peer, role.term));
+        let leaders = roles.all().iter().filter(|role| &*role.role == "leader").filter(is_new);
+        let error = |lines: errors::ErrorLines| {
+            let peers = Vec::from_iter(lines.peers);
+            ErrorLines {
+                event: lines.first.0,
+                text: lines.text,
+                count: lines.count,
+                writers: if peers.is_empty() { String::new() } else { Words(trace).peers(&peers) },
+                peers: peers.iter().map(|peer| trace.peers().id(*peer).to_string()).collect(),
+            }
+        };
+        Some(Logs {
+            has_lines: has_lines(trace),
+            roles_guessed: roles.are_announced(),
+            leaders: leaders.map(|role| Leader::new(trace.event(role.begin), role)).collect(),
+            without_leader: time_without_leader(facts)
+                .map(|(total_ns, observed_ns)| WithoutLeader { total_ns, observed_ns }),
+            errors: errors::all(trace).into_iter().map(error).collect(),
+        })
+    }
+
+    /// Writes its paragraphs, each followed by an empty line. `in_full` lists all rows.
+    pub(super) fn write(&self, pen: &mut Pen<'_>, in_full: bool) -> io::Result<()> {
+        let most = if in_full { usize::MAX } else { MAX_ROWS };
+        if !self.leaders.is_empty() {
+            let source = if self.roles_guessed { ", by the sentences of the log" } else { "" };
+            pen.line(Ink::Strong, format_args!("{}{source}:", count(self.leaders.len(), "leader")))?;
+            list(pen, self.leaders.iter().map(Leader::row), most)?;
+        }
+        if let Some(WithoutLeader { total_ns, observed_ns }) = self.without_leader {
+            let [total, observed] = [total_ns, observed_ns].map(duration::format);
+            pen.line(Ink::Plain, format_args!("the log shows no leader for {total} of {observed}"))?;
+        }
+        if !self.leaders.is_empty() || self.without_leader.is_some() {
+            pen.end()?;
+        }
+        if !self.errors.is_empty() {
+            let total = self.errors.iter().map(|lines| lines.count).sum();
+            pen.line(Ink::Strong, format_args!("{} of level error:", count(total, "line")))?;
+            list(pen, self.errors.iter().map(ErrorLines::row), most)?;
+            pen.end()?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.leaders.is_empty() && self.without_leader.is_none() && self.errors.is_empty()
+    }
+}
+
+fn list(pen: &mut Pen<'_>, rows: impl ExactSizeIterator<Item = String>, most: usize) -> io::Result<()> {
+    let hidden = rows.len().saturating_sub(most);
+    rows.take(most).try_for_each(|row| pen.line(Ink::Plain, format_args!("  {row}")))?;
+    if hidden > 0 {
+        pen.line(Ink::Faint, format_args!("  and {hidden} more (see `check --verbose`)"))?;
+    }
+    Ok(())
+}
+
+impl Leader {
+    fn new(begin: Event<'_>, role: &Role) -> Leader {
+        let trace = begin.trace();
+        Leader {
+            event: begin.id().0,
+            ts: begin.ts(),
+            time_of_day: begin.time_of_day().map(|ns| time_of_day::format(ns, 3)),
+            term: role.term.map(|term| term.0),
+            peer: trace.peers().name(role.peer).into_owned(),
+            cluster: begin.cluster().map(|cluster| trace.clusters().name(cluster).into_owned()),
+            test: begin.test().map(|test| trace.tests().name(test).into_owned()),
+        }
+    }
+
+    fn row(&self) -> String {
+        let mut row = self.term.map_or_else(String::new, |term| format!("term {term}: "));
+        row += &format!("peer {}", clip(&self.peer, MAX_TEXT));
+        row.extend(self.cluster.iter().map(|cluster| format!(" of group {}", clip(cluster, MAX_TEXT))));
+        row.extend(self.test.iter().map(|test| format!(" in {}", clip(test, MAX_TEXT))));
+        row.extend(self.time_of_day.iter().map(|time| format!(" from {time}")));
+        format!("{row}  #{}", self.event)
+    }
+}
+
+impl ErrorLines {
+    fn row(&self) -> String {
+        let by = if self.writers.is_empty() { "" } else { " by " };
+        format!("{}x{by}{}: {}  #{}", self.count, self.writers, clip(&self.text, MAX_TEXT), self.event)
+    }
+}
