@@ -1,12 +1,15 @@
-//! Measures the CPU time and the memory of `peerscope log` on four kinds of logs, at two sizes.
+//! Measures the CPU time and the memory of `peerscope log` on four kinds of logs, at two sizes, and its delay on a pipe.
 //!
 //! `PEERSCOPE_RELEASED` names an earlier build to compare with. lnav is measured too if it is on the `PATH`. Each figure is
 //! the least of three runs. It needs GNU `time`.
 
 use std::fmt::Write;
+use std::io::{self, BufRead, BufReader};
+use std::ops::Range;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::{env, fs};
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
 
 const SIZES: [u64; 2] = [100_000, 1_000_000];
 const RUNS: usize = 3;
@@ -76,6 +79,36 @@ fn cost(command: &[&str], log: &Path, home: &Path) -> (f64, f64) {
     (numbers[0] + numbers[1], numbers[2] / 1024.0)
 }
 
+/// Returns the longest time that one more line takes through `peerscope log -`, after `lines` others.
+fn delay_on_pipe(lines: u64) -> Duration {
+    const PROBES: u64 = 20;
+    let mut log = Command::new(env!("CARGO_BIN_EXE_peerscope"));
+    log.args(["log", "-"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut log = log.spawn().expect("peerscope starts");
+    let mut input = log.stdin.take().expect("a pipe");
+    let mut printed = BufReader::new(log.stdout.take().expect("a pipe")).lines();
+    let mut send = |numbers: Range<u64>| {
+        let mut text = String::new();
+        numbers.into_iter().try_for_each(|number| go_log(&Request::new(number), &mut text)).expect("a string has room");
+        io::Write::write_all(&mut input, text.as_bytes()).expect("peerscope reads");
+    };
+    thread::scope(|scope| {
+        scope.spawn(|| send(0..lines));
+        // The heading comes first.
+        printed.nth(lines as usize).expect("all lines").expect("text");
+    });
+    let probe = |number| {
+        let begin = Instant::now();
+        send(number..number + 1);
+        printed.next().expect("the new line").expect("text");
+        begin.elapsed()
+    };
+    let longest = (lines..lines + PROBES).map(probe).max().expect("a probe");
+    drop(input);
+    log.wait().expect("peerscope ends");
+    longest
+}
+
 fn main() {
     let folder = tempfile::tempdir().expect("a folder");
     let formats = folder.path().join("formats/slog");
@@ -101,5 +134,6 @@ fn main() {
             }
             println!();
         }
+        println!("{lines:>9} lines on a pipe: a new line takes at most {:.0?}", delay_on_pipe(lines));
     }
 }

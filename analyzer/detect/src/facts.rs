@@ -30,6 +30,7 @@ pub use self::raft::configs::{Config, Configs};
 pub use self::raft::copies::{EntryHistory, Milestone, MilestoneKind};
 pub use self::raft::counts::{VoteRequest, before as counts_before, vote_requests};
 use self::raft::histories::Commitments;
+pub use self::raft::leaderless;
 pub use self::raft::logs::{Digest, Entry, Log, Logs, Rewrite, Slot};
 pub use self::raft::outages::{Outage, OutageKind, outages};
 pub use self::raft::roles::canonical_role;

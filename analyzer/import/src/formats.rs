@@ -14,7 +14,7 @@ use crate::prefix::{self, Line};
 use crate::rules::Rule;
 use crate::syntax::{console, dslogs, env_logger, go_log, structured};
 use crate::text::lines_of;
-use crate::wrapped::Wrapped;
+use crate::writers::wrapped::Wrapped;
 use crate::{go, print};
 
 /// All formats. The first that recognizes a file reads it, so specific formats precede the print logs.

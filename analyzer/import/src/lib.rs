@@ -50,7 +50,6 @@ mod text;
 mod time;
 mod value;
 mod vector_clocks;
-mod wrapped;
 mod writers;
 
 pub use event::{Guess, IS_CONTINUED, IS_FATAL};

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use peerscope_format::escape::any_byte;
 use peerscope_format::print::template_of;
 
 use crate::event::Event;
@@ -115,7 +114,7 @@ impl<'a> Record<'a> {
     /// Gives a `log` event the text and the fields of the line, unless it has its own.
     pub(crate) fn add_text<'e>(&'e self, event: &mut Event<'e>) {
         // A tab only sets off columns, and would be shown as `\t`.
-        let is_template = !any_byte(&self.message, |byte| (byte == b'{') | (byte == b'}') | (byte == b'\t'));
+        let is_template = memchr::memchr3(b'{', b'}', b'\t', self.message.as_bytes()).is_none();
         let template: Cow<'_, str> =
             if is_template { (*self.message).into() } else { template_of(&self.message).replace('\t', " ").into() };
         event.set_default("msg", Some(template));

@@ -16,7 +16,7 @@ use crate::record::Record;
 use crate::text::{location, trim_start, word};
 use crate::time::Stamp;
 use crate::value::Value;
-use crate::wrapped::Wrapped;
+use crate::writers::wrapped::Wrapped;
 use crate::writers::{Unwrapped, Writers};
 
 /// How many tags, such as the location that `t.Log` adds, may precede the record of a logger.

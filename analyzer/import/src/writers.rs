@@ -1,11 +1,13 @@
 //! Names the *writer* of a line: the container, unit or pod in the prefix that a collector has added.
 
+pub(crate) mod wrapped;
+
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use self::wrapped::Wrapped;
 use crate::prefix::{self, Kind, Line, MAX_PREFIXES, first};
 use crate::time::Stamp;
-use crate::wrapped::Wrapped;
 
 /// What printed a line: a container, a unit on a host, or a container in a pod.
 #[derive(Clone, Copy)]

@@ -14,7 +14,6 @@ use std::ops::Range;
 use peerscope_detect::facts::{Facts, Holders, Holds, Rpc, Wait, WaitOn};
 use peerscope_trace::model::{EventId, LockId, PeerId};
 
-pub(crate) use self::leaderless::time_without_leader;
 pub use self::summary::Summary;
 
 use crate::words::filter::Query;

@@ -191,7 +191,6 @@ fn a_hash_names_no_peer() {
 fn input_without_checkable_events_never_leads_with_no_findings() {
     let history = |op: &str| ["invoke", "ok"].map(|kind| format!("{{:process 0 :type :{kind} {op}}}\n")).concat();
     for text in [
-        "2026/01/02 10:00:01 server 0 applies entry 7\n",
         "goroutine 2 [select]:\nlab.tick()\n\traft.go:4 +0x1\n",
         "{\"ts\":1,\"kind\":\"mine\"}\n{\"ts\":2,\"kind\":\"process.end\",\"how\":\"exit 0\"}\n",
         &history(":f :txn :value [[:r 1 nil]]"),
@@ -200,6 +199,8 @@ fn input_without_checkable_events_never_leads_with_no_findings() {
         let out = run("check", &[text]).out;
         assert!(out.starts_with("nothing was checked"), "{text}{out}");
     }
+    let plain = run("check", &["2026/01/02 10:00:01 server 0 applies entry 7\n"]).out;
+    assert!(plain.starts_with("no crash is logged; no other detector can use plain lines"), "{plain}");
     let register = history(":f :write :value 1");
     assert!(run("check", &[&register]).out.starts_with("no findings"));
     assert!(run("check --only double-vote", &[&register]).out.starts_with("nothing was checked"));
@@ -233,7 +234,7 @@ fn the_complete_log_of_a_lab_gives_the_name_duration_and_first_failure() {
         "{}",
         check.out
     );
-    assert!(!check.out.contains("unexpected") && check.err.contains("no detector checks plain log lines"));
+    assert!(!check.out.contains("unexpected"), "{}", check.out);
     let table = run("export --table tests", &[log]).out;
     assert!(table.contains("TestOne4B") && table.contains("6830000000"), "{table}");
 }

@@ -15,6 +15,7 @@ mod formats;
 mod html;
 mod imports;
 mod invariants;
+mod logs;
 mod machines;
 mod output;
 mod own_events;

@@ -80,7 +80,7 @@ fn ctrl_c_stops_following() {
 fn a_log_is_printed_while_it_grows() {
     let stage = Stage::new();
     let mut log = std::fs::File::create(stage.path("raft.log")).expect("a file");
-    let mut follower = Running::start(stage.peerscope(&["log", "--follow", "raft.log"]));
+    let mut follower = Running::start_and_hear_stdout(stage.peerscope(&["log", "--follow", "raft.log"]));
     for word in ["first", "second"] {
         std::io::Write::write_all(&mut log, format!("2026/03/02 10:00:00 S1 {word}\n").as_bytes()).expect("written");
         follower.reads_until(&format!("S1 {word}"));

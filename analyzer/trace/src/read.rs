@@ -16,7 +16,6 @@ mod growth;
 mod import;
 mod listing;
 mod lives;
-mod logs;
 mod merge;
 mod of_test;
 mod outline;
@@ -27,7 +26,6 @@ mod progress;
 mod runs;
 mod scan;
 mod slots;
-mod stream;
 mod tail;
 #[cfg(test)]
 mod tests;
@@ -43,17 +41,17 @@ pub use self::files::{is_being_written, is_same_file};
 pub use self::follow::{Follow, Writers};
 pub use self::growth::{Grown, Growth};
 use self::import::Siblings;
+pub use self::import::stream::Stream;
 pub use self::listing::{RunFiles, list_runs};
-pub use self::logs::with_logs;
 pub use self::of_test::{OfTest, Own};
 pub use self::outline::Outline;
 pub use self::outline::outline_of_images;
 pub use self::problem::{Error, Problem, ProblemKind};
 pub use self::progress::{Progress, Stage};
+pub use self::runs::logs::with_logs;
 pub use self::runs::meant::{Meant, files_at, may_restart, open_meant, others_of_its_run};
 use self::scan::Scan;
 pub use self::slots::slots;
-pub use self::stream::Stream;
 use crate::model::Trace;
 
 /// A trace with the diagnostics from reading it.

@@ -204,7 +204,8 @@ mod tests {
                 let is_trim = text.trim_end() == text && !text.starts_with('\n');
                 assert!(text.len() > 60 && is_trim, "{name}: an explanation says something");
             }
-            assert!(!needs.is_empty() && !judges_by.is_empty(), "{name}");
+            assert!(!judges_by.is_empty(), "{name}");
+            assert!(!needs.is_empty() || *judges_by == [peerscope_format::vocabulary::Kind::Log], "{name}");
             for threshold in *thresholds {
                 assert_eq!(threshold.name.split_once('.').map(|(owner, _)| owner), Some(*name), "{}", threshold.name);
                 assert!(!threshold.what.is_empty() && !threshold.reason.is_empty(), "{}", threshold.name);

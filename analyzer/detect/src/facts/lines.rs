@@ -15,10 +15,12 @@ pub fn has_lines(trace: &Trace) -> bool {
     lines(trace).next().is_some()
 }
 
-/// The lines that programs have printed. Those with a task stand for the goroutines of a dump.
+/// The lines that programs have printed. An importer adds others, for the goroutines of a dump and for its gap.
 fn lines(trace: &Trace) -> impl Iterator<Item = Event<'_>> {
     let kinds: &[Kind] = if trace.sources().iter().any(Source::is_imported) { &[Kind::Log] } else { &[] };
-    trace.events_of(kinds).filter(|line| trace.source(line.source()).is_imported() && line.task().is_none())
+    let is_of_importer = |line: &Event<'_>| line.task().is_some() || line.topic() == Some("coverage");
+    let is_printed = move |line: &Event<'_>| trace.source(line.source()).is_imported() && !is_of_importer(line);
+    trace.events_of(kinds).filter(is_printed)
 }
 
 /// The text of a line, with its braces doubled.

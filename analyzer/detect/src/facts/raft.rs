@@ -10,6 +10,7 @@ pub(crate) mod copies;
 pub(crate) mod counts;
 pub(crate) mod exchanges;
 pub(crate) mod histories;
+pub mod leaderless;
 pub(crate) mod logs;
 pub(crate) mod outages;
 pub(crate) mod quorums;

@@ -2,6 +2,7 @@
 //!
 //! It resolves ids to names, finds the test phase of each finding, and quotes the source lines of its events.
 
+pub(super) mod logs;
 pub(super) mod options;
 mod stacks;
 pub(super) mod unseen;

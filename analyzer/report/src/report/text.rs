@@ -29,6 +29,9 @@ const MAX_ROOTS: usize = 20;
 /// The same for the consequences of one root cause.
 const MAX_CONSEQUENCES: usize = 4;
 
+/// The detectors that report a failure itself, and not its cause.
+const FAILURES: [&str; 3] = [TEST_FAILED, TASK_PANICKED, registry::LOGGED_CRASH];
+
 /// What stands between a finding and a failure that nothing explains.
 pub const UNLINKED: &str = "with no proven link to it";
 
@@ -180,7 +183,7 @@ fn lead(report: &Report, groups: &[Group], first: &FindingNote) -> String {
 
     let unknown = if first.is_cause_unknown() { " (cause unknown)" } else { "" };
     let start = format!("first: {}{unknown}{effect}", named(first));
-    let is_failure = |it: &&FindingNote| [TEST_FAILED, TASK_PANICKED].contains(&it.detector);
+    let is_failure = |it: &&FindingNote| FAILURES.contains(&it.detector);
     let mut roots = others.iter().filter(|group| group.depth == 0 && !group.precedes_failure).map(shown);
     let unlinked = if bug[0].precedes_failure {
         roots.find(is_failure)
@@ -205,7 +208,7 @@ fn named(finding: &FindingNote) -> String {
 /// Whether `group` can be called a cause. A panic is the failure itself, and a warning may or may not explain one.
 fn is_cause(report: &Report, group: &Group) -> bool {
     let finding = &report.findings[group.shown];
-    finding.severity == Severity::Error && ![TEST_FAILED, TASK_PANICKED].contains(&finding.detector)
+    finding.severity == Severity::Error && !FAILURES.contains(&finding.detector)
 }
 
 /// Whether `group` is unrelated and needs no attention first: it is no error, or every failure has a known cause.

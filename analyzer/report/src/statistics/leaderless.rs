@@ -1,18 +1,13 @@
-//! Finds the periods in which no peer of a Raft cluster has the role of leader, for `peerscope stats`.
-//!
-//! This is what the peers have recorded. A leader that is cut off still counts until it steps down.
+//! The section of `peerscope stats` about the time in which a Raft cluster has no leader.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use peerscope_detect::facts::{Facts, Role};
-use peerscope_format::vocabulary::{Kind, PeerStart};
-use peerscope_trace::model::{EventId, PeerId, Source};
+use peerscope_detect::facts::leaderless::{self, Cluster, Unknown};
+use peerscope_trace::model::Trace;
 use peerscope_trace::text::duration::{self, timestamp};
 use serde::Serialize;
 
-use super::{Clock, Counter, Wish};
-use crate::words::filter::Query;
+use super::{Clock, Counter};
 use crate::words::names;
 
 /// The text lists this many periods of a cluster, the longest ones.
@@ -44,65 +39,31 @@ struct Period {
     rough: bool,
 }
 
-/// The time of one role, in ns.
-struct Span<'r> {
-    role: &'r Role,
-    begin: u64,
-    end: u64,
-    is_rough: bool,
-}
-
 impl Leaderless {
     /// One entry for each cluster in which a peer records a role.
     pub(super) fn all(counter: &Counter<'_, '_>) -> Vec<Leaderless> {
-        let trace = counter.facts.trace();
-        let test_ends: BTreeMap<_, _> = trace.events_of(&[Kind::TestEnd]).map(|end| (end.test(), end.id())).collect();
-        let last = EventId(trace.len().saturating_sub(1) as u32);
-        let mut clusters: BTreeMap<_, Vec<Span<'_>>> = BTreeMap::new();
-        for role in counter.facts.roles().all() {
-            let scope = trace.peers().scope(role.peer);
-            let limit = scope.test.and_then(|_| test_ends.get(&scope.test)).copied().unwrap_or(last);
-            clusters.entry((scope.test, scope.cluster)).or_default().extend(span(counter, role, limit));
-        }
-        if trace.sources().iter().all(Source::is_imported) {
-            clusters.values_mut().for_each(|spans| end_silent_leaders(counter, spans));
-        }
-        clusters.into_values().filter_map(|spans| Leaderless::of(counter, spans)).collect()
+        let clusters = leaderless::clusters(counter.facts, counter.wish.clock == Clock::Simulated);
+        clusters.iter().map(|cluster| Leaderless::of(counter.facts.trace(), cluster)).collect()
     }
 
-    fn of(counter: &Counter<'_, '_>, mut spans: Vec<Span<'_>>) -> Option<Leaderless> {
-        let trace = counter.facts.trace();
-        spans.sort_by_key(|span| span.begin);
-        let first = spans.first()?;
-        let end = spans.iter().map(|span| span.end).max()?;
-        let scope = trace.peers().scope(first.role.peer);
-        let unknown = why_unknown(counter, first.role.peer);
-
-        let mut periods = Vec::new();
-        let mut previous: Option<&Span<'_>> = None;
-        let mut add_period = |previous: Option<&Span<'_>>, until: u64| {
-            let ts = previous.map_or(first.begin, |leader| leader.end);
-            if ts < until && unknown.is_none() {
-                let after = previous.map(|leader| trace.peers().name(leader.role.peer).into_owned());
-                let rough = previous.is_some_and(|leader| leader.is_rough);
-                periods.push(Period { ts, duration_ns: until - ts, after, rough });
-            }
+    fn of(trace: &Trace, cluster: &Cluster) -> Leaderless {
+        let period = |period: &leaderless::Period| Period {
+            ts: period.ts,
+            duration_ns: period.duration_ns,
+            after: period.after.map(|leader| trace.peers().name(leader).into_owned()),
+            rough: period.is_rough,
         };
-        for leader in spans.iter().filter(|span| &*span.role.role == "leader") {
-            add_period(previous, leader.begin);
-            if previous.is_none_or(|previous| leader.end > previous.end) {
-                previous = Some(leader);
-            }
+        Leaderless {
+            test: cluster.scope.test.map(|test| trace.tests().name(test).into_owned()),
+            cluster: cluster.scope.cluster.map(|cluster| trace.clusters().name(cluster).into_owned()),
+            observed_ns: cluster.observed_ns,
+            total_ns: cluster.total_ns(),
+            periods: cluster.periods.iter().flatten().map(period).collect(),
+            unknown: cluster.periods.as_ref().err().map(|unknown| match unknown {
+                Unknown::MissingEvents => "events are missing".to_owned(),
+                Unknown::AbsentPeer(id) => format!("peer {} is not in the trace", names::name(id)),
+            }),
         }
-        add_period(previous, end);
-        Some(Leaderless {
-            test: scope.test.map(|test| trace.tests().name(test).into_owned()),
-            cluster: scope.cluster.map(|cluster| trace.clusters().name(cluster).into_owned()),
-            observed_ns: end.saturating_sub(first.begin),
-            total_ns: unknown.is_none().then(|| periods.iter().map(|period| period.duration_ns).sum()),
-            periods,
-            unknown,
-        })
     }
 
     fn write(&self, out: &mut dyn Write, lists_periods: bool) -> io::Result<()> {
@@ -137,64 +98,6 @@ impl Leaderless {
             more => writeln!(out, "  ... and {more} shorter (--format json lists all)"),
         }
     }
-}
-
-/// The time of `role`, which ends with its process, and no later than `limit`.
-fn span<'r>(counter: &Counter<'_, '_>, role: &'r Role, limit: EventId) -> Option<Span<'r>> {
-    let trace = counter.facts.trace();
-    let end = role.end.unwrap_or(limit).min(limit);
-    let ending = trace.endings().cutting(trace, role.begin, Some(end));
-    let end = match ending {
-        Some(ending) if counter.wish.clock == Clock::Real => ending.ns,
-        Some(ending) => counter.at(ending.last)?,
-        None => counter.at(end)?,
-    };
-    let begin = counter.at(role.begin)?;
-    let is_rough = ending.is_some_and(|ending| !ending.is_exact);
-    (begin <= end).then_some(Span { role, begin, end, is_rough })
-}
-
-/// A log does not show when a peer is killed. So a leader counts until another peer stands for election, unless it
-/// logs more before the next leader begins.
-fn end_silent_leaders(counter: &Counter<'_, '_>, spans: &mut [Span<'_>]) {
-    let trace = counter.facts.trace();
-    let is_leader = |span: &Span<'_>| &*span.role.role == "leader";
-    let leaders = Vec::from_iter((0..spans.len()).filter(|place| is_leader(&spans[*place])));
-    for (number, &place) in leaders.iter().enumerate() {
-        let leader = spans[place].role;
-        let next = leaders.get(number + 1).copied();
-        let is_rival = |span: &&Span<'_>| &*span.role.role == "candidate" && span.role.peer != leader.peer;
-        let Some(rival) = spans[place..next.unwrap_or(spans.len())].iter().find(is_rival) else { continue };
-        let until = next.map_or(trace.len() as u32, |next| spans[next].role.begin.0);
-        let later = (rival.role.begin.0..until).rev().map(|id| trace.event(EventId(id)));
-        let last_sign =
-            later.filter(|event| event.peer() == Some(leader.peer)).find_map(|event| counter.at(event.id()));
-        spans[place].end = spans[place].end.min(last_sign.unwrap_or(rival.begin));
-    }
-}
-
-/// The time without a leader and the time that is observed, in ns, if the run has one cluster with several peers.
-pub(crate) fn time_without_leader(facts: &Facts<'_>) -> Option<(u64, u64)> {
-    let counter = Counter { facts, wish: &Wish::default(), query: &Query::default() };
-    let [cluster] = &Leaderless::all(&counter)[..] else { return None };
-    let first = facts.roles().all().first()?.peer;
-    let has_several_peers = facts.roles().all().iter().any(|role| role.peer != first);
-    (has_several_peers && cluster.observed_ns > 0).then_some((cluster.total_ns?, cluster.observed_ns))
-}
-
-/// Says why the cluster of `peer` may have had a leader that the trace does not show.
-fn why_unknown(counter: &Counter<'_, '_>, peer: PeerId) -> Option<String> {
-    let trace = counter.facts.trace();
-    let coverage = counter.facts.coverage();
-    if coverage.lost || coverage.damaged {
-        return Some("events are missing".to_owned());
-    }
-    let scope = trace.peers().scope(peer);
-    let start = trace.events_of(&[Kind::PeerStart]).find(|start| start.peer() == Some(peer))?;
-    let members = start.typed::<PeerStart<'_>>()?.members?;
-    let has_events = |member| trace.peers().get(scope, member).is_some_and(|it| coverage.peer(it).events > 0);
-    let absent = members.iter().find(|member| !has_events(*member))?;
-    Some(format!("peer {} is not in the trace", names::name(&absent.to_string())))
 }
 
 /// Writes the section. With several clusters, each gets one line.

@@ -15,7 +15,7 @@ use peerscope_import::{Origin, Rule};
 
 use self::text::Text;
 use super::content::MARK;
-use super::logs::logs_in;
+use super::runs::logs::logs_in;
 use super::runs::meant::{files_at, run_with};
 use super::scan::Scan;
 use super::tail::Tail;

@@ -12,7 +12,7 @@ use peerscope_format::header::TraceHeader;
 use peerscope_format::wire::{CHUNK_HEAD, ChunkHead, ChunkRole, FILE_HEAD, FileHead};
 
 use super::content::MARK;
-use super::logs::logs_in;
+use super::runs::logs::logs_in;
 use super::{files_at, is_being_written, may_restart};
 
 /// The scan stops after this many consecutive unused chunks. One is not enough, because a thread may be preempted

@@ -4,7 +4,8 @@
 //! converts.
 
 pub(super) mod feed;
-pub(super) mod pipe;
+mod pipe;
+pub(super) mod stream;
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;

@@ -41,7 +41,7 @@ pub fn list_runs(path: &Path) -> io::Result<Vec<RunFiles>> {
         false => vec![(path.to_owned(), run_of_file(path))],
     };
     if found.is_empty() {
-        found.extend(super::logs::logs_in(path, &[], &mut Vec::new()).map(|logs| (path.to_owned(), logs)));
+        found.extend(super::runs::logs::logs_in(path, &[], &mut Vec::new()).map(|logs| (path.to_owned(), logs)));
     }
     if found.is_empty() {
         let message = format!("{}: contains no trace file (.{})", path.display(), files::EXTENSIONS.join(", ."));

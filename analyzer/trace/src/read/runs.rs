@@ -5,6 +5,7 @@
 
 mod apart;
 mod before;
+pub(super) mod logs;
 pub(super) mod meant;
 mod split;
 pub(super) mod starts;

@@ -294,7 +294,8 @@ fn the_parts_of_a_long_log_have_the_events_of_the_whole() {
     let parts = Vec::from_iter(Stream::open(&path, &[]).expect("a long log").map(|part| part.expect("a part")));
     let whole = open(std::slice::from_ref(&path)).expect("a log");
     assert_eq!(Vec::from_iter(parts.iter().flat_map(|part| heads(&part.trace))), heads(&whole.trace));
-    assert_eq!(Vec::from_iter(parts.iter().map(|part| &part.notes)), [&Vec::new(), &whole.notes]);
+    assert!(parts.len() > 1);
+    assert_eq!(Vec::from_iter(parts.iter().flat_map(|part| part.notes.clone())), whole.notes);
 
     fs::write(&path, line(0)).expect("written");
     assert!(Stream::open(&path, &[]).is_none());

@@ -11,6 +11,9 @@ use regex::{Regex, RegexBuilder};
 
 use super::{lines, template};
 
+/// What protocols call a leader.
+const LEADER: &str = "leader|primary|coordinator";
+
 /// A line that gives its peer a role.
 pub(crate) struct Announcement {
     pub(crate) event: EventId,
@@ -79,15 +82,19 @@ fn pattern(pattern: &str) -> Regex {
 /// The role that `text` gives to the peer with this `name`.
 fn role_in(text: &str, name: &str) -> Option<&'static str> {
     static CHANGE: LazyLock<Regex> = LazyLock::new(|| {
-        let becomes = r"bec[oa]m(?:es?|ing)|elected|(?:is|am|i'm) now|now|enter(?:s|ed|ing)?";
+        let becomes = r"bec[oa]m(?:es?|ing)|elected|(?:is|am|i'm) now|now|enter(?:s|ed|ing)?|assum(?:es|ed|ing)";
         let moves = r"(?:chang|transit|switch|convert|revert|turn|promot|demot|step|mov)[a-z]*(?: (?:back|down|up))?";
         let from = r"(?: (?:its )?(?:state|role))?:?(?: from)?(?: [a-z]+)? ?(?:to|into|as|->|=>)";
-        let to = r"[ :=]*(?:(?:an?|the|new|as|state|role)[ :=]+)*\[?(?<role>leader|candidate|follower)";
+        let to = format!(
+            r"[ :=]*(?:(?:an?|the|new|as|state|role)[ :=]+)*\[?(?:(?<leader>{LEADER})|(?<candidate>candidate)|follower|secondary)"
+        );
         let arrow = r"(?:follower|candidate) ?[-=]> ?(?<next>candidate)|candidate ?[-=]> ?(?<last>leader)";
         let wins = r"(?<won>w[oi]ns? (?:the |an )?election)";
         let stands = r"(?<stands>(?:start|begin)(?:s|ed|n?ing)? (?:(?:an?|the|new|leader) )*election)";
-        let resigns = r"(?<resigns>step(?:s|ped|ping)? down)";
-        pattern(&format!(r"\b(?:(?:{becomes}|{moves}{from}){to}|{arrow}|{wins}|{stands}|{resigns})\b"))
+        // A line with nothing but the new state, as ZooKeeper prints it.
+        let state = r"(?-i:(?<leading>LEADING)|(?<looking>LOOKING)|FOLLOWING)$";
+        let resigns = r"step(?:s|ped|ping)? down";
+        pattern(&format!(r"\b(?:(?:{becomes}|{moves}{from}){to}|{arrow}|{wins}|{stands}|{resigns})\b|(?:^|- ){state}"))
     });
     // Most lines have none, and this search is much faster than that for the parts.
     if !CHANGE.is_match(text) {
@@ -98,14 +105,13 @@ fn role_in(text: &str, name: &str) -> Option<&'static str> {
     if !is_own_fact(&text[..whole.start()], &text[whole.end()..], name) {
         return None;
     }
-    let has = |group| found.name(group).is_some();
-    match found.name("role").map(|role| role.as_str().to_ascii_lowercase()).as_deref() {
-        Some("leader") => Some("leader"),
-        Some("candidate") => Some("candidate"),
-        Some(_) => Some("follower"),
-        None if has("won") || has("last") => Some("leader"),
-        None if has("stands") || has("next") => Some("candidate"),
-        None => Some("follower"),
+    let has_any = |groups: &[&str]| groups.iter().any(|group| found.name(group).is_some());
+    if has_any(&["leader", "won", "last", "leading"]) {
+        Some("leader")
+    } else if has_any(&["candidate", "stands", "next", "looking"]) {
+        Some("candidate")
+    } else {
+        Some("follower")
     }
 }
 
@@ -155,6 +161,8 @@ mod tests {
             "state changed from Candidate to Leader",
             "Candidate -> Leader",
             "transitioning to leader state",
+            "election succeeded, assuming primary role in term 4",
+            "[QuorumPeer@865] - LEADING",
         ];
         let candidate = ["become candidate, term 9", "timeout, starting a new election", "Follower->Candidate"];
         let follower =
@@ -179,6 +187,8 @@ mod tests {
             "Follower -> Leader: ack",
             "not the leader; try node 3",
             "now leader is 2",
+            "Member db2:27018 is now in state PRIMARY",
+            "Notification: 2 (n.leader), LEADING (n.state)",
             "entering leader election",
         ] {
             assert_eq!(role_in(text, "1"), None, "{text}");

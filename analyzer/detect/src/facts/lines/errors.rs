@@ -29,6 +29,9 @@ pub fn all(trace: &Trace) -> Vec<ErrorLines> {
     let mut places = FxHashMap::default();
     for line in lines(trace).filter(|line| line.level() == Some("error") && line.field(IS_CONTINUED) != Some(true)) {
         let text = text(line);
+        if text.is_empty() {
+            continue;
+        }
         let place = *places.entry(without_values(prose(line, &text))).or_insert(groups.len());
         if place == groups.len() {
             groups.push(ErrorLines { first: line.id(), text: text.into(), count: 0, peers: BTreeSet::new() });
@@ -40,8 +43,12 @@ pub fn all(trace: &Trace) -> Vec<ErrorLines> {
     groups
 }
 
-/// The words of `text` that have no digit, such as an id, an address or a time would.
+/// The words of `text` that have no digit, as an id or a time would, and that are not in brackets, as a thread is.
 fn without_values(text: &str) -> String {
-    let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
-    words.flat_map(str::chars).take(MAX_COMPARED).collect()
+    let outside_brackets = text.split('[').map(|part| part.rsplit(']').next().unwrap_or(part));
+    let words = outside_brackets.flat_map(|part| part.split(|c: char| !c.is_alphanumeric()));
+    let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
+    let key = String::from_iter(words.flat_map(str::chars).take(MAX_COMPARED));
+    // Some loggers put the whole message in brackets.
+    if key.is_empty() { text.chars().filter(|c| c.is_alphabetic()).take(MAX_COMPARED).collect() } else { key }
 }

@@ -59,7 +59,7 @@ fn template_of(event: Event<'_>) -> Option<&str> {
 #[inline]
 fn message<'t>(event: Event<'t>, msg: &'t str, names: bool) -> Cow<'t, str> {
     let has_constants = names && !is_imported(event) && event.topic() == Some("rpc");
-    let is_literal = !any_byte(msg, |byte| (byte == b'{') | (byte == b'}') | (byte == b'\x1b'));
+    let is_literal = memchr::memchr3(b'{', b'}', b'\x1b', msg.as_bytes()).is_none();
     if is_literal && !has_constants {
         return msg.into();
     }

@@ -148,7 +148,7 @@ fn a_file_may_come_later_and_an_invalid_one_is_reported() {
     assert_eq!(run.writers(), Writers::NotYet);
     fs::write(&path, "{\"peerscope\":1}\n").expect("a file");
     let error = run.next(None).expect_err("it is of another form");
-    assert!(error.to_string().contains("only native traces"), "{error}");
+    assert!(error.to_string().contains("cannot be followed: not a Peerscope trace"), "{error}");
 
     // In a folder, the invalid file is ignored.
     let mut run = Follow::new(folder.path());

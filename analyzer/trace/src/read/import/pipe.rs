@@ -4,13 +4,13 @@ use std::io::{self, Read};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::{Duration, Instant};
 
-pub(in crate::read) struct Pipe {
+pub(super) struct Pipe {
     chunks: Receiver<io::Result<Vec<u8>>>,
 }
 
 /// Why [`Pipe::gather`] has returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::read) enum Stop {
+pub(super) enum Stop {
     Full,
     Time,
     End,
@@ -18,7 +18,7 @@ pub(in crate::read) enum Stop {
 
 impl Pipe {
     /// Reads `input` on a thread of its own, because a read cannot have a time limit.
-    pub(in crate::read) fn new(mut input: impl Read + Send + 'static) -> Pipe {
+    pub(super) fn new(mut input: impl Read + Send + 'static) -> Pipe {
         let (sender, chunks) = sync_channel(16);
         std::thread::spawn(move || {
             let mut buffer = vec![0; 64 << 10];
@@ -37,7 +37,7 @@ impl Pipe {
     }
 
     /// Waits for input, and appends to `text` what arrives within `time` after that, up to about `size` bytes.
-    pub(in crate::read) fn gather(&self, text: &mut Vec<u8>, size: usize, time: Duration) -> io::Result<Stop> {
+    pub(super) fn gather(&self, text: &mut Vec<u8>, size: usize, time: Duration) -> io::Result<Stop> {
         let full = text.len() + size;
         let Ok(first) = self.chunks.recv() else { return Ok(Stop::End) };
         text.extend(first?);
@@ -53,7 +53,7 @@ impl Pipe {
     }
 
     /// All input that has not been gathered.
-    pub(in crate::read) fn into_rest(self) -> impl Read {
+    pub(super) fn into_rest(self) -> impl Read {
         Rest { chunks: self.chunks, chunk: io::Cursor::default() }
     }
 }

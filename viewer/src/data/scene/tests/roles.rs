@@ -213,3 +213,15 @@ fn a_peer_without_raft_has_no_role() {
         points: Other 0 | Other 2",
     );
 }
+
+#[test]
+fn the_sentences_of_a_log_give_roles() {
+    let jsonl = r#"
+        {"peerscope":1,"meta":{"imported":"go-log"}}
+        {"ts":0,"peer":0,"kind":"log","msg":"starting an election for term 2","guessed_term":2}
+        {"ts":10,"peer":0,"kind":"log","msg":"late reply of term 1","guessed_term":1}
+        {"ts":20,"peer":0,"kind":"log","msg":"became leader","guessed_term":1}
+        {"ts":30,"peer":0,"kind":"log","msg":"stepping down","guessed_term":1}
+    "#;
+    assert_eq!(band(jsonl), "Candidate t2 0-2 | Leader t2 2-3 | Follower 3..");
+}

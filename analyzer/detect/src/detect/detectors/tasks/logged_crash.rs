@@ -34,7 +34,7 @@ Start from the earliest crash, and read the lines of its peer before it with `pe
         trace: include_str!("examples/logged_crash.txt"),
     },
     needs: &[],
-    judges_by: &[],
+    judges_by: &[Kind::Log],
     thresholds: &[],
     idle: |facts| (!has_lines(facts.trace())).then_some("no log is imported"),
     run,
@@ -43,7 +43,7 @@ Start from the earliest crash, and read the lines of its peer before it with `pe
 fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let trace = facts.trace();
     if !has_lines(trace) {
-        return Outcome::default();
+        return Outcome::new(Vec::new(), missing_parts(facts));
     }
     let mut crashes = crashes::all(trace);
     let found = crashes.len();
@@ -89,4 +89,61 @@ fn report(facts: &Facts<'_>, crash: &Crash<'_>) -> Finding {
     }
     finish(facts, &mut finding);
     finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    /// The events of a log whose lines are one millisecond apart. A line is its text, after its other fields.
+    fn log(lines: &[(&str, &str)]) -> String {
+        let event = |((fields, text), line): (&(&str, &str), u64)| {
+            format!(r#"{{"ts":{line},"peer":1,"kind":"log",{fields}"msg":{text:?},"line":{line}}}"#)
+        };
+        let events = Vec::from_iter(lines.iter().zip(1..).map(event)).join("\n");
+        let end = r#"{"ts":999,"kind":"process.end","how":"exit 0"}"#;
+        format!("{{\"peerscope\":1,\"unit\":\"ms\",\"meta\":{{\"imported\":\"go-log\"}}}}\n{events}\n{end}\n")
+    }
+
+    #[test]
+    fn each_usual_wording_is_an_error() {
+        for (fields, text, what) in [
+            ("", "panic: runtime error: index out of range [3]", "a panic"),
+            ("", "Assertion failed: (n > 0), function f, file a.c, line 3.", "a failed assertion"),
+            ("", "==81==ERROR: AddressSanitizer: heap-use-after-free on address 0x60", "a sanitizer's report"),
+            ("", "log.c:8:5: runtime error: signed integer overflow", "a sanitizer's report"),
+            ("", "Exception in thread \"main\" java.lang.NullPointerException", "an uncaught exception"),
+            ("", "run.sh: line 3:    81 Segmentation fault      ./raftd", "a crash"),
+            (r#""level":"error","fatal":true,"#, "cannot open the log", "a fatal error"),
+        ] {
+            check(&format!("{}error logged-crash: peer 1 logs {what}: {text}\n  log {text}", log(&[(fields, text)])));
+        }
+    }
+
+    #[test]
+    fn the_lines_of_one_report_are_one_finding_with_its_message() {
+        let first = "thread 'main' panicked at src/raft.rs:8:5:";
+        let lines = log(&[("", first), ("", "no entry 7"), ("", "fatal runtime error: failed to initiate panic")]);
+        check(&format!(
+            "{lines}error logged-crash: peer 1 logs a panic: {first} no entry 7\n  log {first}\n  log no entry 7"
+        ));
+    }
+
+    #[test]
+    fn a_traceback_is_a_warning_unless_it_was_logged_or_asked_for() {
+        let start = "Traceback (most recent call last):";
+        let lines = log(&[("", start), ("", "File \"a.py\", line 3"), ("", "KeyError: 7")]);
+        check(&format!(
+            "{lines}warning logged-crash: peer 1 logs a traceback: KeyError: 7\n  log {start}\n  log KeyError: 7"
+        ));
+        check(&format!("{}clean logged-crash", log(&[(r#""level":"error","#, start), ("", "KeyError: 7")])));
+        check(&format!("{}clean logged-crash", log(&[("", start), ("", "KeyboardInterrupt")])));
+    }
+
+    #[test]
+    fn a_mention_is_no_crash() {
+        let texts =
+            ["recovered from panic: no entry", "no fatal error: continuing", "handler for Segmentation fault set"];
+        check(&format!("{}clean logged-crash", log(&texts.map(|text| ("", text)))));
+    }
 }

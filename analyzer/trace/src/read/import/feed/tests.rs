@@ -1,3 +1,5 @@
+//! Tests that a text gives the same events however it arrives.
+
 use std::path::Path;
 
 use proptest::prelude::*;

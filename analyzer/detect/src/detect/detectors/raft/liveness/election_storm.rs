@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::Kind;
-use peerscope_trace::model::{EventId, PeerScope, Source};
+use peerscope_trace::model::{EventId, PeerId, PeerScope, Source};
 use peerscope_trace::text::duration;
 
 use crate::describe::{Words, in_term};
@@ -25,6 +25,8 @@ const ELECTIONS: Threshold = Threshold {
 
 /// A leader that lasts this long ends a storm.
 const CALM_NS: u64 = 3_000_000_000;
+/// So does a pause of this length, which no election timeout has.
+const PAUSE_NS: u64 = 60_000_000_000;
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -61,11 +63,12 @@ fn applies(facts: &Facts<'_>) -> bool {
 struct Election<'r> {
     first: &'r Role,
     winner: Option<&'r Role>,
+    candidates: BTreeSet<PeerId>,
 }
 
 fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
     if !applies(facts) {
-        return Outcome::default();
+        return Outcome::new(Vec::new(), missing_parts(facts));
     }
     let trace = facts.trace();
     let least = usize::try_from(thresholds.value(&ELECTIONS)).unwrap_or(usize::MAX).max(2);
@@ -80,9 +83,11 @@ fn run(facts: &Facts<'_>, thresholds: &Thresholds) -> Outcome {
         }
         let is_restless = |election: &Election<'_>, next: &Election<'_>| {
             // In a log without times, every leader may have lasted.
-            let is_brief =
-                |won: &Role| time(next.first.begin) < time(won.begin) + CALM_NS && trace.time_of_day().is_some();
-            election.winner.is_none_or(is_brief)
+            let is_brief = |won: &Role| {
+                time(next.first.begin) < time(won.begin).saturating_add(CALM_NS) && trace.time_of_day().is_some()
+            };
+            let has_pause = time(next.first.begin) > time(election.first.begin).saturating_add(PAUSE_NS);
+            !has_pause && election.winner.is_none_or(is_brief)
         };
         let storms = elections.chunk_by(is_restless).filter(|storm| storm.len() >= least);
         findings.extend(storms.map(|storm| report(facts, storm)));
@@ -104,8 +109,9 @@ fn elections<'f>(facts: &'f Facts<'_>) -> BTreeMap<PeerScope, Vec<Election<'f>>>
             None => elections.len(),
         };
         if place == elections.len() {
-            elections.push(Election { first: role, winner: None });
+            elections.push(Election { first: role, winner: None, candidates: BTreeSet::new() });
         }
+        elections[place].candidates.insert(role.peer);
         if is_leader {
             elections[place].winner.get_or_insert(role);
         }
@@ -117,7 +123,7 @@ fn report(facts: &Facts<'_>, storm: &[Election<'_>]) -> Finding {
     let trace = facts.trace();
     let words = Words(trace);
     let (first, last) = (storm[0].first, storm[storm.len() - 1].first);
-    let peers = Vec::from_iter(BTreeSet::from_iter(storm.iter().map(|election| election.first.peer)));
+    let peers = Vec::from_iter(BTreeSet::from_iter(storm.iter().flat_map(|election| &election.candidates).copied()));
     let terms = || storm.iter().filter_map(|election| election.first.term);
     let of_terms = terms().min().zip(terms().max()).map(|(low, high)| format!(", in terms {low} to {high}"));
     let length = trace.event(last.begin).ts().saturating_sub(trace.event(first.begin).ts());
@@ -127,9 +133,9 @@ fn report(facts: &Facts<'_>, storm: &[Election<'_>]) -> Finding {
         1 if storm[storm.len() - 1].winner.is_some() => "the log shows a winner only for the last".to_owned(),
         winners => format!("the log shows a winner for {winners}"),
     };
-    let start = if peers.len() == 1 { "starts" } else { "start" };
+    let stand = if peers.len() == 1 { "stands in" } else { "stand in" };
     let title = format!(
-        "{} {start} {} elections{}{}; {result}",
+        "{} {stand} {} elections{}{}; {result}",
         words.peers(&peers),
         storm.len(),
         within.unwrap_or_default(),
@@ -145,4 +151,46 @@ fn report(facts: &Facts<'_>, storm: &[Election<'_>]) -> Finding {
     finding.peers = peers;
     finding.term = first.term;
     finding
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::verdict::check;
+
+    /// Ten elections of peer 0 that are `apart` ms from each other, each with these `roles`.
+    fn elections(meta: &str, apart: u64, roles: &[&str]) -> String {
+        let mut text = format!("{{\"peerscope\":1,\"unit\":\"ms\",\"meta\":{{{meta}}}}}\n");
+        for term in 1..=10 {
+            let ts = term * apart;
+            text.extend(roles.iter().map(|role| {
+                format!("{{\"ts\":{ts},\"peer\":0,\"term\":{term},\"kind\":\"role\",\"role\":\"{role}\"}}\n")
+            }));
+        }
+        text + "{\"ts\":9999999,\"kind\":\"process.end\",\"how\":\"exit 0\"}\n"
+    }
+
+    const LOG: &str = r#""imported":"etcd","time_of_day":0"#;
+
+    #[test]
+    fn leaders_that_do_not_last_are_a_storm() {
+        check(&format!(
+            "{}
+            warning election-storm: peer 0 stands in 10 elections within 9 s, in terms 1 to 10; the log shows a winner for 10
+              role peer 0 becomes candidate in term 1
+              role peer 0 becomes candidate in term 2
+              role peer 0 becomes candidate in term 10",
+            elections(LOG, 1000, &["candidate", "leader"])
+        ));
+    }
+
+    #[test]
+    fn lasting_leaders_and_long_pauses_are_none() {
+        check(&format!("{}clean election-storm", elections(LOG, 5000, &["candidate", "leader"])));
+        check(&format!("{}clean election-storm", elections(LOG, 100_000, &["candidate"])));
+    }
+
+    #[test]
+    fn a_recorded_run_is_left_to_the_detectors_that_know_its_faults() {
+        check(&format!("{}idle election-storm: no imported log has a role", elections("", 1000, &["candidate"])));
+    }
 }

@@ -4,21 +4,24 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use peerscope_import::{Origin, Rule};
+use peerscope_import::{Origin, PREVIEW, Rule};
 
-use super::content::{self, MARK, Opened, as_utf8};
-use super::import::feed::{Feed, Flow};
-use super::import::pipe::{Pipe, Stop};
-use super::import::{self, Imported};
-use super::scan::Scan;
-use super::{Error, ProblemKind, Reading, Unread, gathered};
+use super::Imported;
+use super::feed::{Feed, Flow};
+use super::pipe::{Pipe, Stop};
+use crate::parallel;
+use crate::read::content::{self, MARK, Opened, as_utf8};
+use crate::read::scan::Scan;
+use crate::read::{Error, ProblemKind, Reading, Unread, gathered};
 
-/// How many bytes make a part.
-const PART: usize = 1 << 20;
+/// How many bytes make a part. The first has all lines of the preview, and each stays in the processor's cache.
+const PART: usize = PREVIEW + PREVIEW / 4;
+/// A shorter log takes no noticeable time as a whole, and then its columns never change their widths.
+const MIN_LONG: u64 = 1 << 20;
 /// Input that ends within this time, such as that of `cat`, is read like a file.
 const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// How much of such input is held in memory before that time.
-const MAX_FIRST: usize = 256 * PART;
+const MAX_FIRST: usize = 256 << 20;
 /// How long a line waits for others to be shown with. It is short enough to look immediate.
 const WAIT: Duration = Duration::from_millis(30);
 
@@ -81,9 +84,9 @@ impl Iterator for Stream {
             Ok(part) => part,
             Err(error) => return Some(Err(Error { path: self.path.clone(), detail: error.to_string() })),
         };
-        let notes = import::notes([(self.path.as_path(), &part)].into_iter());
+        let notes = super::notes([(self.path.as_path(), &part)].into_iter());
         let file = Unread::new(self.path.display().to_string(), part.image, part.problems, 0);
-        let mut reading = gathered(Scan::of_a_part(), [file].into_iter());
+        let mut reading = parallel::sequential_if(true, || gathered(Scan::of_a_part(), [file].into_iter()));
         reading.notes.splice(..0, notes);
         if self.feed.is_some() {
             reading.problems.retain(|problem| problem.kind != ProblemKind::CutOff);
@@ -116,6 +119,6 @@ fn long_log(path: &Path, rules: &[Rule]) -> Option<Input> {
     let Opened { mut content, head, is_truncated } = Opened::new(path).ok()?;
     let length = content.seek(io::SeekFrom::End(0)).ok()?;
     content.rewind().ok()?;
-    let is_long = length > PART as u64 && !is_truncated && !head.starts_with(MARK);
-    (is_long && import::log_format(&head, rules).is_some()).then(|| Input::File(Box::new(as_utf8(content))))
+    let is_long = length > MIN_LONG && !is_truncated && !head.starts_with(MARK);
+    (is_long && super::log_format(&head, rules).is_some()).then(|| Input::File(Box::new(as_utf8(content))))
 }

@@ -5,14 +5,13 @@ use std::io;
 
 use peerscope_detect::describe::Words;
 use peerscope_detect::facts::lines::{errors, has_lines};
-use peerscope_detect::facts::{Facts, Role};
+use peerscope_detect::facts::{Facts, Role, leaderless};
 use peerscope_trace::model::{Event, Source};
 use peerscope_trace::text::{count, duration, time_of_day};
 use serde::Serialize;
 
-use super::escape::clip;
-use super::style::{Ink, Pen};
-use crate::statistics::time_without_leader;
+use crate::report::escape::clip;
+use crate::report::style::{Ink, Pen};
 
 /// How many rows each list has by default.
 const MAX_ROWS: usize = 6;
@@ -23,7 +22,7 @@ const MAX_TEXT: usize = 130;
 pub struct Logs {
     /// Whether they have any line that is only text.
     #[serde(skip)]
-    pub(super) has_lines: bool,
+    pub(in crate::report) has_lines: bool,
     /// Whether the roles are guessed from sentences.
     roles_guessed: bool,
     leaders: Vec<Leader>,
@@ -65,7 +64,7 @@ struct ErrorLines {
 
 impl Logs {
     /// Returns `None` unless the run consists of imported files.
-    pub(super) fn of(facts: &Facts<'_>) -> Option<Logs> {
+    pub(in crate::report) fn of(facts: &Facts<'_>) -> Option<Logs> {
         let trace = facts.trace();
         if trace.is_empty() || !trace.sources().iter().all(Source::is_imported) {
             return None;
@@ -88,14 +87,13 @@ impl Logs {
             has_lines: has_lines(trace),
             roles_guessed: roles.are_announced(),
             leaders: leaders.map(|role| Leader::new(trace.event(role.begin), role)).collect(),
-            without_leader: time_without_leader(facts)
-                .map(|(total_ns, observed_ns)| WithoutLeader { total_ns, observed_ns }),
+            without_leader: WithoutLeader::of(facts),
             errors: errors::all(trace).into_iter().map(error).collect(),
         })
     }
 
     /// Writes its paragraphs, each followed by an empty line. `in_full` lists all rows.
-    pub(super) fn write(&self, pen: &mut Pen<'_>, in_full: bool) -> io::Result<()> {
+    pub(in crate::report) fn write(&self, pen: &mut Pen<'_>, in_full: bool) -> io::Result<()> {
         let most = if in_full { usize::MAX } else { MAX_ROWS };
         if !self.leaders.is_empty() {
             let source = if self.roles_guessed { ", by the sentences of the log" } else { "" };
@@ -118,7 +116,7 @@ impl Logs {
         Ok(())
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::report) fn is_empty(&self) -> bool {
         self.leaders.is_empty() && self.without_leader.is_none() && self.errors.is_empty()
     }
 }
@@ -130,6 +128,20 @@ fn list(pen: &mut Pen<'_>, rows: impl ExactSizeIterator<Item = String>, most: us
         pen.line(Ink::Faint, format_args!("  and {hidden} more (see `check --verbose`)"))?;
     }
     Ok(())
+}
+
+impl WithoutLeader {
+    /// It is known if the logs are of several peers of one cluster.
+    fn of(facts: &Facts<'_>) -> Option<WithoutLeader> {
+        let roles = facts.roles();
+        let first = roles.all().first()?.peer;
+        let has_several_peers = roles.all().iter().any(|role| role.peer != first);
+        // Sentences that name no leader at all may only have other words for one.
+        let may_hide_leaders = roles.are_announced() && roles.all().iter().all(|role| &*role.role != "leader");
+        let [cluster] = &leaderless::clusters(facts, false)[..] else { return None };
+        let is_known = has_several_peers && !may_hide_leaders && cluster.observed_ns > 0;
+        is_known.then_some(WithoutLeader { total_ns: cluster.total_ns()?, observed_ns: cluster.observed_ns })
+    }
 }
 
 impl Leader {

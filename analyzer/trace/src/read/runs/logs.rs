@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use peerscope_import::{Origin, Rule};
 
-use super::content::Opened;
-use super::files::EXTENSIONS;
-use super::import::log_format;
-use super::runs::enumerate;
+use super::enumerate;
+use crate::read::content::Opened;
+use crate::read::files::EXTENSIONS;
+use crate::read::import::log_format;
 use crate::text::count;
 
 /// The extensions of logs. A later group counts only if the folder has no file of an earlier one, because a `.txt`
@@ -23,7 +23,7 @@ pub fn with_logs(paths: &[PathBuf], rules: &[Rule], notes: &mut Vec<String>) -> 
 }
 
 /// Returns `None` unless `folder` has logs and no trace. The reader then reports what is wrong with it, if anything.
-pub(super) fn logs_in(folder: &Path, rules: &[Rule], notes: &mut Vec<String>) -> Option<Vec<PathBuf>> {
+pub(in crate::read) fn logs_in(folder: &Path, rules: &[Rule], notes: &mut Vec<String>) -> Option<Vec<PathBuf>> {
     let entries = fs::read_dir(folder).ok()?.flatten();
     let visible = entries.filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
     // This leaves out pipes, which might never end.
