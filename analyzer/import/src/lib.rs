@@ -56,7 +56,7 @@ pub use event::{Guess, IS_CONTINUED, IS_FATAL};
 pub use format::Format;
 pub use formats::{FORMATS, HEAD, VECTOR_CLOCKS, detect, detect_bare_log};
 pub use origin::Origin;
-pub use output::{DAY_OF_YEAR, Imported, Summary, TIME_OF_DAY};
+pub use output::{DAY_OF_YEAR, IMPLIED_ZONE, Imported, Summary, TIME_OF_DAY, ZONE};
 pub use print::rust_tests::parse_panic;
 pub use reader::{MAX_LINE, PREVIEW, Reader};
 pub use rules::{Rule, RuleBudget, RuleError};

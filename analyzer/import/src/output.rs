@@ -32,6 +32,11 @@ pub const TIME_OF_DAY: &str = "time_of_day";
 /// The `meta` key for the day of the year on which a log begins, from 0, if its dates lack the year.
 pub const DAY_OF_YEAR: &str = "day_of_year";
 
+/// The `meta` key for the nanoseconds east of UTC, if most dates of a log have a zone.
+pub const ZONE: &str = "zone";
+/// The same if only some have one. The header's `start` is then in that zone, like those of logs without any.
+pub const IMPLIED_ZONE: &str = "implied_zone";
+
 /// Further distinct notes are dropped.
 const MAX_NOTES: usize = 20;
 /// How much output may wait for the first timestamp, which the header needs.
@@ -380,6 +385,10 @@ impl Output {
         header.meta.push(("imported".to_owned(), self.format.into()));
         header.meta.extend(self.of_day_at_zero.map(|of_day| (TIME_OF_DAY.to_owned(), of_day.into())));
         header.meta.extend(self.clock.first_day().map(|day| (DAY_OF_YEAR.to_owned(), day.into())));
+        if let UsualZone::East(zone) = self.clock.usual_zone {
+            header.meta.push((ZONE.to_owned(), zone.into()));
+        }
+        header.meta.extend(self.clock.implied_zone.map(|zone| (IMPLIED_ZONE.to_owned(), zone.into())));
         self.trace.take(header).map_err(io::Error::other)
     }
 

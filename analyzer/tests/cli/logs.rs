@@ -59,6 +59,13 @@ fn a_silent_leader_counts_until_the_next_election() {
 }
 
 #[test]
+fn a_candidate_that_joins_the_leader_does_not_end_its_time() {
+    let one = ["00 became leader at term 1"];
+    let two = ["01 became candidate at term 1", "02 became follower at term 1", "20 appends an entry"];
+    assert_eq!(logs_of(&[&one, &two])["without_leader"]["total_ns"], 0);
+}
+
+#[test]
 fn error_lines_are_grouped_without_their_values_and_stack_traces() {
     let one = ["01 ERROR [io-1] cannot reach 10.0.0.2 tries=3\n\tat Net.dial(Net.java:8)", "02 ERROR disk is full"];
     let two = ["03 ERROR [main] cannot reach 10.0.0.1 why=refused", "04 WARN cannot reach 10.0.0.1"];

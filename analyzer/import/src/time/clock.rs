@@ -31,6 +31,8 @@ pub(crate) struct Clock {
     first: Option<Reading>,
     writers: ByWriter<Writer>,
     pub(crate) usual_zone: UsualZone,
+    /// The zone of the dates that have none, if those of another library beside them show it.
+    pub(crate) implied_zone: Option<i64>,
 }
 
 /// The zone that most dates of a file have.
@@ -82,6 +84,9 @@ impl Clock {
         } else {
             Advance::to(by_time_of_day(last, stamp)?, own_last)
         };
+        if matches!(self.usual_zone, UsualZone::Unstated) && in_usual_zone == Some(advance.time) {
+            self.implied_zone = stamp.zone;
+        }
         let last = Reading { stamp, time: advance.time };
         let own = self.writers.get_or_insert_with(writer, || Writer { last, latest: 0 });
         *own = Writer { last, latest: own.latest.max(advance.time) };

@@ -13,7 +13,7 @@ use peerscope_format::header::TraceHeader;
 use peerscope_format::json;
 use peerscope_format::value::Value;
 use peerscope_format::wire::{Image, Tick};
-use peerscope_import::DAY_OF_YEAR;
+use peerscope_import::{DAY_OF_YEAR, IMPLIED_ZONE, ZONE};
 
 use super::content::{MARK, Opened};
 use crate::text::time_of_day::DAY;
@@ -32,13 +32,29 @@ pub(super) fn begins_of_headers<'h>(headers: impl Iterator<Item = &'h TraceHeade
     let day_of = |header: &TraceHeader| {
         if let Value::U64(day) = header.meta(DAY_OF_YEAR)? { Some(*day % DAYS_PER_YEAR) } else { None }
     };
-    let (starts, days): (Vec<_>, Vec<_>) = headers.map(|header| (moment(header), day_of(header))).unzip();
+    let headers = Vec::from_iter(headers);
+    let counts_in_utc = headers.iter().any(|header| header.meta(ZONE).is_some());
+    let start_of = |header: &&TraceHeader| {
+        let (clock, start) = moment(header)?;
+        Some((clock, if counts_in_utc { start.saturating_add_signed(-implied_zone(header)) } else { start }))
+    };
+    let starts = Vec::from_iter(headers.iter().map(start_of));
+    let days = Vec::from_iter(headers.iter().map(|header| day_of(header)));
     let since = |first: u64, day: u64| (day + DAYS_PER_YEAR - first) % DAYS_PER_YEAR;
     // December may precede January.
     let span_from = |first: &u64| days.iter().flatten().map(|day| since(*first, *day)).max();
     let first = days.iter().flatten().copied().min_by_key(span_from);
     let by_day = days.iter().map(|day| Some(since(first?, (*day)?) * DAY));
     std::iter::zip(begins_of(&starts), by_day).map(|(begin, by_day)| by_day.unwrap_or(begin)).collect()
+}
+
+/// How far the start of a log is ahead of UTC, in ns, as far as its own lines show that.
+fn implied_zone(header: &TraceHeader) -> i64 {
+    match header.meta(IMPLIED_ZONE) {
+        Some(Value::U64(east)) => (east % DAY) as i64,
+        Some(Value::I64(west)) => west % DAY as i64,
+        _ => 0,
+    }
 }
 
 /// As [`begins`], from each file's boot id and start time.

@@ -300,3 +300,16 @@ fn the_parts_of_a_long_log_have_the_events_of_the_whole() {
     fs::write(&path, line(0)).expect("written");
     assert!(Stream::open(&path, &[]).is_none());
 }
+
+#[test]
+fn a_log_in_which_few_lines_have_the_zone_is_merged_with_any_other() {
+    let folder = tempfile::tempdir().expect("a place for files");
+    let paths = ["node1.log", "node2.log"].map(|name| folder.path().join(name));
+    let mixed = "2026/03/02 10:00:01 a\n2026/03/02 10:00:03 b\n2026-03-02T10:00:05-0700 [INFO] c\n";
+    fs::write(&paths[0], mixed).expect("written");
+    for other in ["2026/03/02 10:00:02 d\n", "2026-03-02T10:00:02-0700 [INFO] d\n", "2026-03-02T17:00:02Z [INFO] d\n"] {
+        fs::write(&paths[1], other).expect("written");
+        let (trace, _) = read(&paths).expect("two logs");
+        assert_eq!(String::from_iter(trace.events().filter_map(|it| it.field::<&str>("msg"))), "adbc", "{other}");
+    }
+}

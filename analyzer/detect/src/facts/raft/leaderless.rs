@@ -124,7 +124,12 @@ fn end_silent_leaders(trace: &Trace, spans: &mut [Span<'_>]) {
     for (number, &place) in leaders.iter().enumerate() {
         let leader = spans[place].role.peer;
         let next = leaders.get(number + 1).copied();
-        let is_rival = |span: &&Span<'_>| span.is("candidate") && span.role.peer != leader;
+        // A peer that joins late stands for election too, until it hears from the leader.
+        let gives_in = |span: &Span<'_>| {
+            let next = span.role.end.and_then(|end| spans.binary_search_by_key(&end, |it| it.role.begin).ok());
+            next.is_some_and(|next| spans[next].is("follower") && spans[next].role.term <= spans[place].role.term)
+        };
+        let is_rival = |span: &&Span<'_>| span.is("candidate") && span.role.peer != leader && !gives_in(span);
         let Some(rival) = spans[place..next.unwrap_or(spans.len())].iter().find(is_rival) else { continue };
         let until = next.map_or(trace.len() as u32, |next| spans[next].role.begin.0);
         let mut later = (rival.role.begin.0..until).map(|id| trace.event(EventId(id)));

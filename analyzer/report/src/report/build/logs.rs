@@ -37,6 +37,9 @@ struct Leader {
     ts: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     time_of_day: Option<String>,
+    /// How many midnights lie between the start of the run and that time.
+    #[serde(skip)]
+    day: u64,
     term: Option<u64>,
     peer: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -151,6 +154,7 @@ impl Leader {
             event: begin.id().0,
             ts: begin.ts(),
             time_of_day: begin.time_of_day().map(|ns| time_of_day::format(ns, 3)),
+            day: trace.time_of_day().map_or(0, |start| start.saturating_add(begin.ts()) / time_of_day::DAY),
             term: role.term.map(|term| term.0),
             peer: trace.peers().name(role.peer).into_owned(),
             cluster: begin.cluster().map(|cluster| trace.clusters().name(cluster).into_owned()),
@@ -164,6 +168,9 @@ impl Leader {
         row.extend(self.cluster.iter().map(|cluster| format!(" of group {}", clip(cluster, MAX_TEXT))));
         row.extend(self.test.iter().map(|test| format!(" in {}", clip(test, MAX_TEXT))));
         row.extend(self.time_of_day.iter().map(|time| format!(" from {time}")));
+        if self.day > 0 {
+            row += &format!(" on day {}", self.day + 1);
+        }
         format!("{row}  #{}", self.event)
     }
 }
