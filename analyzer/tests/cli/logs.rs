@@ -38,6 +38,7 @@ fn claims_of_other_terms_runs_or_peers_are_no_finding() {
         &["05 became leader at term 4"][..],
         &["50 became leader at term 3"],
         &["04 became candidate at term 4", "05 became candidate at term 1", "06 became leader at term 3"],
+        &["03 term 3 timeout, starting an election", "04 asks for votes in term 4", "05 became leader"],
         &["04 node 1 became leader at term 3"],
         &["04 got a heartbeat of term 3", "05 became leader"],
     ] {
@@ -84,7 +85,7 @@ fn a_fatal_line_fails_the_check_and_a_dump_reports_its_panic_once() {
     assert!(fatal.out.contains("peer 1 logs a fatal error: cannot open the log"), "{}", fatal.out);
 
     let dump = "01 PANIC no entry\npanic: no entry\n\ngoroutine 1 [running]:\nmain.main()\n\t/src/main.go:5 +0x28";
-    let out = run("check", &[&[dump]]).out;
+    let out = run("check", &[&[dump, "09 starts again"]]).out;
     assert!(out.starts_with("1 error; first: task-panicked"), "{out}");
 }
 

@@ -33,6 +33,8 @@ pub(crate) struct Clock {
     pub(crate) usual_zone: UsualZone,
     /// The zone of the dates that have none, if those of another library beside them show it.
     pub(crate) implied_zone: Option<i64>,
+    /// What the latest such date that was near its neighbor has shown.
+    are_odd_dates_in_usual_zone: Option<bool>,
 }
 
 /// The zone that most dates of a file have.
@@ -78,7 +80,10 @@ impl Clock {
         let have_days = stamp.day.is_some() && last.stamp.day.is_some();
         let are_both_undated = !is_date(stamp.nanos) && !is_date(last.stamp.nanos);
         let advance = if is_dated && is_date(stamp.nanos) {
-            Advance::to(in_usual_zone.map_or(stamp.nanos, |time| of_odd_date(stamp, time, own_last, first)), own_last)
+            Advance::to(
+                in_usual_zone.map_or(stamp.nanos, |time| self.of_odd_date(stamp, time, own_last, first)),
+                own_last,
+            )
         } else if !is_dated && are_both_undated && !have_days {
             own_last.map_or(Advance::to(stamp.nanos, None), |last| without_date(last, stamp))
         } else {
@@ -91,6 +96,26 @@ impl Clock {
         let own = self.writers.get_or_insert_with(writer, || Writer { last, latest: 0 });
         *own = Writer { last, latest: own.latest.max(advance.time) };
         Some(Advance { time: own.latest, ..advance })
+    }
+
+    /// The time of a date that another library has written. It may be `in_usual_zone`, or the dates without a zone may
+    /// be in UTC. `last` is of the same writer, and `first` of the file.
+    fn of_odd_date(&mut self, stamp: Stamp, in_usual_zone: u64, last: Option<Reading>, first: Reading) -> u64 {
+        let nearest = |to: Reading| std::cmp::min_by_key(in_usual_zone, stamp.nanos, |time| time.abs_diff(to.time));
+        let Some(last) = last else { return nearest(first) };
+        let is_of_same_library = is_date(last.stamp.nanos) && last.stamp.zone.is_some() == stamp.zone.is_some();
+        if is_of_same_library {
+            return last.time.saturating_add(stamp.nanos).saturating_sub(last.stamp.nanos);
+        }
+        if nearest(last).abs_diff(last.time) < QUARTER {
+            self.are_odd_dates_in_usual_zone = Some(nearest(last) == in_usual_zone);
+        }
+        match self.are_odd_dates_in_usual_zone {
+            Some(true) => in_usual_zone,
+            Some(false) => stamp.nanos,
+            // Time never goes back, so a wrong zone would also move all later lines.
+            None => last.time,
+        }
     }
 }
 
@@ -110,19 +135,6 @@ impl UsualZone {
         };
         is_date(stamp.nanos).then(|| stamp.nanos.saturating_add_signed(shift))
     }
-}
-
-/// The time of a date that another library has written. It may be `in_usual_zone`, or the dates without a zone may be in
-/// UTC. `last` is of the same writer, and `first` of the file.
-fn of_odd_date(stamp: Stamp, in_usual_zone: u64, last: Option<Reading>, first: Reading) -> u64 {
-    let nearest = |to: Reading| std::cmp::min_by_key(in_usual_zone, stamp.nanos, |time| time.abs_diff(to.time));
-    let Some(last) = last else { return nearest(first) };
-    let is_of_same_library = is_date(last.stamp.nanos) && last.stamp.zone.is_some() == stamp.zone.is_some();
-    if is_of_same_library {
-        return last.time.saturating_add(stamp.nanos).saturating_sub(last.stamp.nanos);
-    }
-    // Time never goes back, so a wrong zone would also move all later lines.
-    if nearest(last).abs_diff(last.time) < QUARTER { nearest(last) } else { last.time }
 }
 
 /// The time of a `stamp` that counts from midnight or from the start of the program, as the `last` one does.

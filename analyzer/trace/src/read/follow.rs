@@ -122,7 +122,11 @@ impl Follow {
     /// # Errors
     /// As for [`Follow::next`].
     pub fn next_of(&mut self, files: Vec<PathBuf>, now: Option<u64>) -> Result<Trace, Error> {
-        for path in &files {
+        // Rotation may copy a log to such a name, and its lines have been shown.
+        let is_rotated =
+            |path: &Path| path.extension().is_some_and(|it| it.as_encoded_bytes().iter().all(u8::is_ascii_digit));
+        let is_copy = |path: &&PathBuf| is_rotated(path) && self.order.contains(&path.with_extension(""));
+        for path in Vec::from_iter(files.iter().filter(|path| !is_copy(path))) {
             self.begin(path, &files)?;
         }
         let mut images = Vec::new();

@@ -313,3 +313,14 @@ fn a_log_in_which_few_lines_have_the_zone_is_merged_with_any_other() {
         assert_eq!(String::from_iter(trace.events().filter_map(|it| it.field::<&str>("msg"))), "adbc", "{other}");
     }
 }
+
+#[test]
+fn a_line_without_a_zone_keeps_its_time_after_a_long_pause() {
+    let folder = tempfile::tempdir().expect("a place for files");
+    let path = folder.path().join("node1.log");
+    let zoned = |second| format!("2026-03-02T10:00:0{second}-0700 [INFO] zoned\n");
+    let text = [&zoned(0), &zoned(1), "2026/03/02 10:00:02 near\n", &zoned(3), "2026/03/04 10:00:00 far\n"].concat();
+    fs::write(&path, text).expect("written");
+    let (trace, _) = read(&[path]).expect("a log");
+    assert_eq!(Vec::from_iter(trace.events().map(|event| event.ts() / 1_000_000_000)), [0, 1, 2, 3, 2 * 86_400]);
+}

@@ -40,7 +40,8 @@ pub(crate) fn all(trace: &Trace) -> Vec<Announcement> {
         }
         let term = match latest[peer.index()] {
             _ if states_term(template(line)) => line.guessed_term(),
-            Some(("candidate" | "leader", term)) if role == "leader" => term,
+            // A candidate may print its term before it raises that.
+            Some(("candidate" | "leader", term)) if role == "leader" && line.guessed_term() <= term => term,
             _ => None,
         };
         // Each election of a candidate is news, even if its term is not printed.
@@ -82,7 +83,7 @@ fn pattern(pattern: &str) -> Regex {
 /// The role that `text` gives to the peer with this `name`.
 fn role_in(text: &str, name: &str) -> Option<&'static str> {
     static CHANGE: LazyLock<Regex> = LazyLock::new(|| {
-        let becomes = r"bec[oa]m(?:es?|ing)|elected|(?:is|am|i'm) now|now|enter(?:s|ed|ing)?|assum(?:es|ed|ing)";
+        let becomes = r"bec[oa]m(?:es?|ing)|elected|(?:is|am|i'm) now|am|i'm|now|enter(?:s|ed|ing)?|assum(?:es|ed|ing)";
         let moves = r"(?:chang|transit|switch|convert|revert|turn|promot|demot|step|mov)[a-z]*(?: (?:back|down|up))?";
         let from = r"(?: (?:its )?(?:state|role))?:?(?: from)?(?: [a-z]+)? ?(?:to|into|as|->|=>)";
         let to = format!(
@@ -93,8 +94,13 @@ fn role_in(text: &str, name: &str) -> Option<&'static str> {
         let stands = r"(?<stands>(?:start|begin)(?:s|ed|n?ing)? (?:(?:an?|the|new|leader) )*election)";
         // A line with nothing but the new state, as ZooKeeper prints it.
         let state = r"(?-i:(?<leading>LEADING)|(?<looking>LOOKING)|FOLLOWING)$";
+        let is_now = r"is (?:the )?(?<now>leader) now";
+        // Before a colon, this is the direction of a message.
+        let falls = r"leader ?[-=]> ?follower(?:[ ,]|$)";
         let resigns = r"step(?:s|ped|ping)? down";
-        pattern(&format!(r"\b(?:(?:{becomes}|{moves}{from}){to}|{arrow}|{wins}|{stands}|{resigns})\b|(?:^|- ){state}"))
+        pattern(&format!(
+            r"\b(?:(?:{becomes}|{moves}{from}){to}|{arrow}|{wins}|{stands}|{is_now}|{resigns})\b|\b{falls}|\b{state}"
+        ))
     });
     // Most lines have none, and this search is much faster than that for the parts.
     if !CHANGE.is_match(text) {
@@ -102,11 +108,11 @@ fn role_in(text: &str, name: &str) -> Option<&'static str> {
     }
     let found = CHANGE.captures(text)?;
     let whole = found.get(0)?;
-    if !is_own_fact(&text[..whole.start()], &text[whole.end()..], name) {
+    if !is_about(&text[..whole.start()], name) || is_other_matter(&text[whole.end()..], name) {
         return None;
     }
     let has_any = |groups: &[&str]| groups.iter().any(|group| found.name(group).is_some());
-    if has_any(&["leader", "won", "last", "leading"]) {
+    if has_any(&["leader", "won", "last", "leading", "now"]) {
         Some("leader")
     } else if has_any(&["candidate", "stands", "next", "looking"]) {
         Some("candidate")
@@ -115,28 +121,38 @@ fn role_in(text: &str, name: &str) -> Option<&'static str> {
     }
 }
 
-/// Whether the words `before` and `after` a change say that it has happened, and to the peer with this `name`.
-fn is_own_fact(before: &str, after: &str, name: &str) -> bool {
-    static DOUBT: LazyLock<Regex> = LazyLock::new(|| {
-        let words =
-            "not|no|never|cannot|[a-z]+n't|unable|if|until|before|when|whether|will|would|should|may|might|can|to";
-        pattern(&format!(
-            r"\b(?:{words})(?: [a-z]+){{0,2}} $|\b(?:who|someone|another|other|new|a) (?:[a-z]+ ){{0,3}}$"
-        ))
+/// Whether the text `before` a change says that it has happened, and to the peer with this `name`. Any word that is not
+/// known may deny it or name another peer, as in `failed to become` and `alpha became`.
+fn is_about(before: &str, name: &str) -> bool {
+    static HELPERS: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?:\b(?:has|have|was|is|been|just|successfully) )*$"));
+    static NO_SUBJECT: LazyLock<Regex> = LazyLock::new(|| {
+        let start = r"(?:^|[\x21-\x2f\x3a-\x40\x5b-\x60\x7b-\x7e] *)";
+        let words = "i|we|it|self|and|so|then|raft|state|role|timeout|timed out|expired|votes|majority|election";
+        let noun = "node|server|peer|follower|candidate|leader";
+        pattern(&format!(r"(?:{start}(?:(?:{noun}) )?|\b(?:{words}|this (?:{noun})) |(?:term|\bt)[ :=]*[0-9]+ )$"))
     });
-    static OTHER_THING: LazyLock<Regex> =
-        LazyLock::new(|| pattern(r"^(?:'s|[ _-](?:time|tick|loop|thread|for (?:shard|partition)|fail|election))"));
-    static SUBJECT: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(r"(?:^|[ ,(])(?:node|server|peer|replica|member|[sn])[ _#-]?(?<id>[0-9]+) (?:(?:has|was|is|been) )*$")
+    let before = &before[..HELPERS.find(before).map_or(before.len(), |helpers| helpers.start())];
+    NO_SUBJECT.is_match(before) || before.split_whitespace().next_back().is_some_and(|subject| spells(subject, name))
+}
+
+/// Whether the text `after` a change makes it something else, as in `election timer` and `leader 2`.
+fn is_other_matter(after: &str, name: &str) -> bool {
+    static THING: LazyLock<Regex> = LazyLock::new(|| {
+        pattern(r"^(?:'s|[ _-](?:time|tick|loop|thread|count|delay|wait|for (?:shard|partition)|fail|election))")
     });
-    static OBJECT: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(r"^[ :=]+(?:is )?(?:node|server|peer|replica|member|[sn])?[ _#-]?(?<id>[0-9]+)(?:$|[ ,.])")
+    static PEER: LazyLock<Regex> = LazyLock::new(|| {
+        pattern(r"^[ :=]+(?:is )?(?:node|server|peer|replica|member|[sn])?[ _#-]?(?<id>[0-9]+)(?:$|[,.]| [a-uw-z0-9(])")
     });
-    let is_other = |pattern: &Regex, text| {
-        let id = pattern.captures(text).and_then(|found| found.name("id"));
-        id.is_some_and(|id| !name.split(|c: char| !c.is_ascii_digit()).any(|own| own == id.as_str()))
-    };
-    !DOUBT.is_match(before) && !OTHER_THING.is_match(after) && !is_other(&SUBJECT, before) && !is_other(&OBJECT, after)
+    let peer = PEER.captures(after).and_then(|found| found.name("id"));
+    THING.is_match(after) || peer.is_some_and(|id| !spells(id.as_str(), name))
+}
+
+/// Whether `word` is the `name` of a peer, or has the same number, as `S1` and `node1` have.
+fn spells(word: &str, name: &str) -> bool {
+    fn number(text: &str) -> Option<&str> {
+        text.split(|c: char| !c.is_ascii_digit()).find(|digits| !digits.is_empty())
+    }
+    word.eq_ignore_ascii_case(name) || number(word).is_some() && number(word) == number(name) && !word.contains('.')
 }
 
 /// Whether a line has a term of its own. Otherwise it has that of an earlier line, which may be outdated.
@@ -163,10 +179,20 @@ mod tests {
             "transitioning to leader state",
             "election succeeded, assuming primary role in term 4",
             "[QuorumPeer@865] - LEADING",
+            "Candidate 1 was successfully elected as the leader!",
+            "Server 1 is leader now",
+            "I am the leader",
+            "Becoming leader: 2 votes",
+            "node raft:127.0.0.1:8101 term 11 become leader of group",
         ];
         let candidate = ["become candidate, term 9", "timeout, starting a new election", "Follower->Candidate"];
-        let follower =
-            ["stepping down", "steps down to follower", "converted to follower of 2", "reverting to Follower"];
+        let follower = [
+            "stepping down",
+            "steps down to follower",
+            "converted to follower of 2",
+            "reverting to Follower",
+            "S1 Leader -> Follower term 2",
+        ];
         for (role, texts) in [("leader", &leader[..]), ("candidate", &candidate), ("follower", &follower)] {
             texts.iter().for_each(|text| assert_eq!(role_in(text, "1"), Some(role), "{text}"));
         }
@@ -187,6 +213,14 @@ mod tests {
             "Follower -> Leader: ack",
             "not the leader; try node 3",
             "now leader is 2",
+            "S1 heartbeat from elected leader for term 1",
+            "S1 learned that 0 became leader at term 1",
+            "S1 failed in becoming leader",
+            "alpha became leader at term 1",
+            "Peer localhost:5002 is now follower",
+            "start election countdown: 300ms",
+            "Leader -> Follower: heartbeat",
+            "I am not the leader",
             "Member db2:27018 is now in state PRIMARY",
             "Notification: 2 (n.leader), LEADING (n.state)",
             "entering leader election",

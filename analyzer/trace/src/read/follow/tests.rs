@@ -271,6 +271,9 @@ fn a_folder_of_logs_is_followed_through_new_files_torn_lines_and_truncation() {
 
     std::fs::write(&one, "2026/03/02 10:00:04 again\n").expect("written");
     assert_eq!(next_lines(&mut run), ["1 again"]);
+    std::fs::copy(&one, one.with_extension("log.1")).expect("a copy");
+    std::fs::write(&one, "2026/03/02 10:00:05 a longer run\n").expect("written");
+    assert_eq!(next_lines(&mut run), ["1 a longer run"]);
     assert_eq!((next_lines(&mut run).len(), run.writers()), (0, Writers::Running));
     assert!(Follow::new(folder.path()).next(None).expect("a part").is_empty());
 }
@@ -284,4 +287,17 @@ fn json_lines_are_followed_until_their_process_ends() {
     assert_eq!((next_lines(&mut run), run.writers()), (vec!["0 up".to_owned()], Writers::Running));
     append(&path, "{\"ts\":2,\"kind\":\"process.end\",\"how\":\"exit 0\"}\n");
     assert_eq!((run.next(None).expect("a part").len(), run.writers()), (1, Writers::Ended));
+}
+
+#[test]
+fn a_log_in_utf16_is_followed() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("node1.log");
+    let text = "\u{feff}2026/03/02 10:00:01 first\n2026/03/02 10:00:02 second\n";
+    let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+    let mut run = Follow::with_logs(std::slice::from_ref(&path), &[]);
+    for (length, expected) in [(bytes.len() - 5, "1 first"), (bytes.len(), "1 second")] {
+        std::fs::write(&path, &bytes[..length]).expect("written");
+        assert_eq!(next_lines(&mut run), [expected]);
+    }
 }

@@ -1,4 +1,4 @@
-//! Finds the logs in a folder that has no trace.
+//! Finds the logs in a folder that has no trace, and in its folders that are named after nodes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,10 +24,11 @@ pub fn with_logs(paths: &[PathBuf], rules: &[Rule], notes: &mut Vec<String>) -> 
 
 /// Returns `None` unless `folder` has logs and no trace. The reader then reports what is wrong with it, if anything.
 pub(in crate::read) fn logs_in(folder: &Path, rules: &[Rule], notes: &mut Vec<String>) -> Option<Vec<PathBuf>> {
-    let entries = fs::read_dir(folder).ok()?.flatten();
-    let visible = entries.filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
+    let mut files = entries(folder)?;
+    let of_nodes = files.iter().filter(|path| Origin::new(path, &[]).is_node()).filter_map(|node| entries(node));
+    files.extend(Vec::from_iter(of_nodes.flatten()));
     // This leaves out pipes, which might never end.
-    let mut files = Vec::from_iter(visible.map(|entry| entry.path()).filter(|path| path.is_file()));
+    files.retain(|path| path.is_file());
     files.sort();
     let has_any = |extensions: &[&str]| files.iter().any(|file| has_extension(file, extensions));
     if has_any(EXTENSIONS) {
@@ -64,6 +65,13 @@ pub(in crate::read) fn logs_in(folder: &Path, rules: &[Rule], notes: &mut Vec<St
     Some(logs)
 }
 
+/// What a folder has, apart from hidden files.
+fn entries(folder: &Path) -> Option<Vec<PathBuf>> {
+    let entries = fs::read_dir(folder).ok()?.flatten();
+    let visible = entries.filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
+    Some(visible.map(|entry| entry.path()).collect())
+}
+
 fn is_log(file: &Path, rules: &[Rule]) -> bool {
     let Ok(Opened { head, .. }) = Opened::new(file) else { return false };
     log_format(&head, rules).or_else(|| peerscope_import::detect_bare_log(&head, &Origin::new(file, &[]))).is_some()
@@ -85,6 +93,8 @@ mod tests {
     fn read(files: &[&str]) -> (String, String) {
         let folder = tempfile::tempdir().expect("a folder");
         let text_of = |file: &str| if file.starts_with("notes") { "words" } else { "10:00:00 up" };
+        let parents = files.iter().filter_map(|file| Path::new(file).parent());
+        parents.for_each(|parent| fs::create_dir_all(folder.path().join(parent)).expect("a folder"));
         files.iter().for_each(|file| fs::write(folder.path().join(file), text_of(file)).expect("a file"));
         let mut notes = Vec::new();
         let paths = with_logs(&[folder.path().to_owned()], &[], &mut notes);
@@ -99,6 +109,10 @@ mod tests {
         assert!(note.ends_with(": read 2 logs, and skipped log and notes.txt"), "{note}");
         assert_eq!(read(&["1.txt", "0.txt"]), ("0.txt 1.txt".to_owned(), String::new()));
         assert_eq!(read(&["1.txt", "notes.txt"]).0, "1.txt");
+        assert_eq!(
+            read(&["n1/raft.log", "n2/raft.log", "old/raft.log"]).0.replace('\\', "/"),
+            "n1/raft.log n2/raft.log"
+        );
     }
 
     #[test]

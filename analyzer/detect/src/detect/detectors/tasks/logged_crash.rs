@@ -114,6 +114,9 @@ mod tests {
             ("", "log.c:8:5: runtime error: signed integer overflow", "a sanitizer's report"),
             ("", "Exception in thread \"main\" java.lang.NullPointerException", "an uncaught exception"),
             ("", "run.sh: line 3:    81 Segmentation fault      ./raftd", "a crash"),
+            ("", "free(): double free detected in tcache 2", "a crash"),
+            ("", "run.sh: line 3: 12301 Aborted                 ./raftd", "a crash"),
+            ("", "raftd.service: Main process exited, code=killed, status=11/SEGV", "a crash"),
             (r#""level":"error","fatal":true,"#, "cannot open the log", "a fatal error"),
         ] {
             check(&format!("{}error logged-crash: peer 1 logs {what}: {text}\n  log {text}", log(&[(fields, text)])));
@@ -136,12 +139,26 @@ mod tests {
         check(&format!(
             "{lines}warning logged-crash: peer 1 logs a traceback: KeyError: 7\n  log {start}\n  log KeyError: 7"
         ));
-        check(&format!("{}clean logged-crash", log(&[(r#""level":"error","#, start), ("", "KeyError: 7")])));
+        check(&format!(
+            "{}clean logged-crash",
+            log(&[(r#""level":"error","#, start), ("", "KeyError: 7"), ("", "next")])
+        ));
         check(&format!("{}clean logged-crash", log(&[("", start), ("", "KeyboardInterrupt")])));
     }
 
     #[test]
+    fn a_second_crash_is_not_hidden_by_the_first() {
+        let [first, second] = ["panic: no entry", "Assertion failed: n > 0"];
+        let lines = log(&[("", first), ("", second), ("", "Aborted")]);
+        check(&format!(
+            "{lines}error logged-crash: peer 1 logs a panic: {first}\n  log {first}
+            error logged-crash: peer 1 logs a failed assertion: {second}\n  log {second}"
+        ));
+    }
+
+    #[test]
     fn a_mention_is_no_crash() {
+        check(&format!("{}clean logged-crash", log(&[(r#""level":"warn","#, "[health] Check failed: timeout")])));
         let texts =
             ["recovered from panic: no entry", "no fatal error: continuing", "handler for Segmentation fault set"];
         check(&format!("{}clean logged-crash", log(&texts.map(|text| ("", text)))));

@@ -79,8 +79,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     terms.retain(|_, claims| claims.len() > 1);
     let mut outcome = Outcome::new(Vec::new(), missing_parts(facts));
     if facts.roles().are_announced() {
-        terms.values().for_each(|claims| announced::judge(facts, claims, &mut outcome));
-        outcome.gaps.push(Gap::everywhere(announced::GAP));
+        announced::judge(facts, terms.values(), &mut outcome);
         return outcome;
     }
     if !terms.is_empty() {
