@@ -334,7 +334,9 @@ func (m *stateMapping) roleValues() (values []*binding) {
 				pair(n.X, n.Y)
 				pair(n.Y, n.X)
 			case *ast.AssignStmt:
-				pair(n.Lhs[0], n.Rhs[0])
+				for i, value := range n.Rhs {
+					pair(n.Lhs[i], value)
+				}
 			}
 		})
 	}

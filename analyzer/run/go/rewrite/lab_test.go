@@ -370,6 +370,10 @@ func TestRoleIsVerifiedAgainstRequests(t *testing.T) {
 	expectEvents(t, events, 1, traceEvent{"topic": "coverage"})
 	expectEvents(t, events, 0, traceEvent{"kind": "commit"})
 
+	// A role that is assigned together with other values is a role too.
+	events = runEditedLab(t, `rf.role = "candidate"`, `_, rf.role = 0, "candidate"`)
+	expectEvents(t, events, 1, traceEvent{"role": "candidate"})
+
 	// The mapped constant is not the one that candidates have.
 	events = runEditedLab(t, `rf.role = "candidate"`, `rf.role = "candidate"; rf.role = "running"`, "rf.votedFor = *own", "rf.votedFor = 0")
 	expectEvents(t, events, 1, traceEvent{"role": "candidate"})
