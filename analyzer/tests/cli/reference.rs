@@ -31,19 +31,73 @@ fn link(heading: &str) -> String {
     format!("[`{heading}`](#{})", heading.replace('/', ""))
 }
 
+/// Splits a paragraph of help into its heading and its options. Any other paragraph stays whole.
+#[cfg(unix)]
+fn entries(paragraph: &str) -> Vec<String> {
+    let mut entries: Vec<String> = Vec::new();
+    for line in paragraph.lines() {
+        let is_option = line.starts_with("  -") || line.starts_with("      --");
+        match entries.last_mut() {
+            Some(entry) if !is_option => *entry += &format!("{line}\n"),
+            _ => entries.push(format!("{line}\n")),
+        }
+    }
+    entries
+}
+
+/// The options that the page has described so far, each with its command.
+#[cfg(unix)]
+#[derive(Default)]
+struct Described(std::collections::HashMap<String, String>);
+
+#[cfg(unix)]
+impl Described {
+    /// Returns the section of a command. An option that an earlier command has in the same words is only named.
+    fn section(&mut self, command: &str, help: &str) -> String {
+        let mut paragraphs = Vec::new();
+        let mut shared = std::collections::BTreeMap::<String, Vec<String>>::new();
+        for paragraph in help.split("\n\n") {
+            let mut entries = entries(paragraph);
+            let heading = entries.remove(0);
+            let has_options = !entries.is_empty();
+            entries.retain(|entry| {
+                let words = Vec::from_iter(entry.split_whitespace());
+                let first = self.0.entry(words.join(" ")).or_insert_with(|| command.to_owned());
+                let name = words.iter().find(|word| word.starts_with("--")).unwrap_or(&words[0]);
+                let name = name.split('[').next().expect("a name");
+                let is_global = ["--color", "--help"].contains(&name);
+                let is_new = first == command;
+                if !is_new && !is_global {
+                    shared.entry(first.clone()).or_default().push(format!("`{name}`"));
+                }
+                is_new && !is_global
+            });
+            if !has_options || !entries.is_empty() {
+                paragraphs.push(heading + &entries.concat());
+            }
+        }
+        let mut section = format!("\n## {command}\n\n```text\n{}```\n", paragraphs.join("\n"));
+        for (first, names) in shared {
+            section += &format!("\nAs in {}: {}.\n", link(&first), names.join(", "));
+        }
+        section
+    }
+}
+
 #[cfg(unix)]
 #[test]
 fn the_cli_page_is_current() {
-    let help = |args: &[&str]| format!("\n```text\n{}```\n", peerscope(args).out);
-    let mut page = String::from(
+    let mut page = format!(
         "# Command line\n\n\
          List options (`--only`, `--peer`, ...) take comma-separated values and can be repeated, as can `--threshold` and `--where`.\n\
-         For other options, the last value wins. See also\n\
-         [detectors and families](detectors.md), [configuration](configuration.md) and [JSON output](json-output.md).\n",
+         For other options, the last value wins. Every command has `--color` and `--help`. See also\n\
+         [detectors and families](detectors.md), [configuration](configuration.md) and [JSON output](json-output.md).\n\n\
+         ```text\n{}```\n",
+        peerscope(&["--help"]).out,
     );
-    page += &help(&["--help"]);
+    let mut described = Described::default();
     for command in commands() {
-        page += &format!("\n## {command}\n{}", help(&[&command, "--help"]));
+        page += &described.section(&command, &peerscope(&[&command, "--help"]).out);
     }
     assert_current("cli.md", &page);
 }
