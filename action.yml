@@ -30,7 +30,7 @@ runs:
   using: composite
   steps:
     - id: memory
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v6
       with:
         path: ${{ runner.temp }}/peerscope-cache/searches
         key: peerscope-${{ github.job }}-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
@@ -49,7 +49,7 @@ runs:
         SEARCH_OPTIONS: ${{ inputs.options }}
         RELEASE: ${{ inputs.release || format('{0}/{1}/releases/download/{2}', github.server_url, github.action_repository, github.action_ref) }}
     - if: always()
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v6
       with:
         path: ${{ runner.temp }}/peerscope-cache/searches
         key: ${{ steps.memory.outputs.cache-primary-key }}

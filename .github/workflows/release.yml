@@ -17,9 +17,9 @@ jobs:
   crates:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       # Otherwise .ci/package would take its Go from a third party's package on PyPI.
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           cache: false
@@ -39,11 +39,11 @@ jobs:
     runs-on: ${{ matrix.os }}
     steps:
       - run: git config --global core.autocrlf false
-      - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.10"
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
           cache: false
@@ -61,7 +61,7 @@ jobs:
         if: runner.os != 'Linux'
         run: .ci/archive archive
       # The wheel comes later, so that its failure does not withhold the archive.
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: archive-${{ matrix.os }}
           path: archive
@@ -75,7 +75,7 @@ jobs:
           python -m pip install wheel/*.whl
           peerscope --version
           python -c 'import peerscope; assert peerscope.open("viewer/tests/app/two_leaders.jsonl").sql("from findings").fetchall()'
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: wheel-${{ matrix.os }}
           path: wheel
@@ -89,7 +89,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - run: |

@@ -1,4 +1,4 @@
-# Runs the README's commands and the other Rust tests on Linux, and searches the sample lab on macOS.
+# Runs .ci/run on Linux, and searches the sample lab on macOS.
 name: Test
 
 on:
@@ -17,22 +17,20 @@ defaults:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
+      # .ci/run installs its other tools with it.
+      - uses: mamba-org/setup-micromamba@v3
       - run: rustup update --no-self-update stable
-      - run: cargo run --bin peerscope-samples -- demo
-      - run: cargo test
-      - run: |
-          . .ci/tests.sh
-          test_the_rest
+      - run: .ci/run
 
   macos:
     runs-on: macos-15
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
           cache: false
