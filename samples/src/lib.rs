@@ -34,8 +34,6 @@ pub mod registry;
 /// Runs the Rust examples of the documentation.
 #[cfg(doctest)]
 mod guides {
-    #[doc = include_str!("../../README.md")]
-    mod readme {}
     #[doc = include_str!("../../trace-macros/README.md")]
     mod recorder {}
     #[doc = include_str!("../../docs/guide/hangs.md")]

@@ -3,8 +3,8 @@
 //! The blocks of a page run in order, by the word after their opening fence:
 //!
 //! - `console` runs in an empty folder. `$ ` starts a command, and other lines must appear in its output. `...` marks an omission.
-//! - `console,sample` is the same in a copy of the repository, where `cd` and `export` last. It needs Go and git.
-//! - `diff FILE` edits a file of that copy.
+//! - `console,sample` is the same in a copy of the repository, named `peerscope`. `cd` and `export` last. It needs Go and git.
+//! - `diff FILE` edits a file in the current directory of those.
 //! - Any other language with a name is saved as that file.
 //! - `sh` has commands for the reader's own program, so only their options are checked.
 
@@ -67,11 +67,14 @@ impl Session {
     }
 
     fn in_repository() -> Session {
-        let session = Session::new();
+        let mut session = Session::new();
+        fs::create_dir(session.folder.path("peerscope")).expect("a new folder");
+        session.prelude += "cd peerscope\n";
+        for role in ["AUTHOR", "COMMITTER"] {
+            session.prelude += &format!("export GIT_{role}_NAME=test GIT_{role}_EMAIL=test@example.com\n");
+        }
         let copy = format!("tar -c -C '{}' --exclude target --exclude .git . | tar -x", root().display());
-        let commit =
-            "git init -q && git add -A && git -c user.name=test -c user.email=test@example.com commit -qm copy";
-        let (status, output) = session.run(&format!("{copy} && {commit}"));
+        let (status, output) = session.run(&format!("{copy} && git init -q && git add -A && git commit -qm copy"));
         assert_eq!(status, 0, "{output}");
         session
     }
@@ -120,13 +123,24 @@ impl Session {
         }
     }
 
+    /// Returns the path of `file` in the current directory.
+    fn path(&self, file: &str) -> PathBuf {
+        Path::new(self.run("pwd").1.trim_end()).join(file)
+    }
+
+    fn save(&self, file: &str, content: &str) {
+        let path = self.path(file);
+        fs::create_dir_all(path.parent().expect("a folder")).expect(file);
+        fs::write(path, content).expect(file);
+    }
+
     /// Edits `file` as a `diff` without headers says.
     fn apply(&self, file: &str, diff: &str) {
         let without = |sign: char| {
             let kept = diff.lines().filter(|line| !line.starts_with(sign));
             String::from_iter(kept.map(|line| format!("{}\n", line.get(1..).unwrap_or_default())))
         };
-        let path = Path::new(self.run("pwd").1.trim_end()).join(file);
+        let path = self.path(file);
         let source = fs::read_to_string(&path).expect(file);
         assert_eq!(source.matches(&without('+')).count(), 1, "{file} must have the old lines once:\n{diff}");
         fs::write(path, source.replace(&without('+'), &without('-'))).expect(file);
@@ -180,7 +194,7 @@ fn examples_run_and_print_what_the_documentation_quotes() {
             if let Some((language, name)) = info.split_once(' ')
                 && language != "diff"
             {
-                session.folder.file(name, block);
+                session.save(name, block);
                 if language == "jsonl" {
                     let (_, log) = session.run(&format!("peerscope log {name} --format json"));
                     assert_eq!(log.matches("\"kind\":").count(), block.lines().count() - 1, "{log}");
@@ -210,6 +224,8 @@ fn searches_of_the_samples_print_what_the_guides_quote() {
                 session.check_console(block);
             } else if let Some(file) = info.strip_prefix("diff ") {
                 session.apply(file, block);
+            } else if let Some((_, file)) = info.split_once(' ') {
+                session.save(file, block);
             }
         }
     }
