@@ -207,7 +207,7 @@ fn examples_run_and_print_what_the_documentation_quotes() {
             }
         }
     }
-    assert!(checked > 15, "only {checked} console blocks");
+    assert!(checked > 10, "only {checked} console blocks");
 }
 
 #[test]

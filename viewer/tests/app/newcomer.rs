@@ -192,5 +192,5 @@ fn a_reload_of_a_folder_finds_new_logs_and_names_the_skipped_files() {
     viewer.button("File");
     viewer.click("Reload");
     assert_eq!(viewer.app().loaded.as_ref().map(|loaded| loaded.run.trace().peers().len()), Some(3));
-    assert!(viewer.shows("read 3 logs of the folder, and skipped README"));
+    assert!(viewer.shows("logs: read 3 logs, and skipped README"));
 }
