@@ -52,7 +52,9 @@ impl Misses {
             let topics = BTreeSet::from_iter(trace.events().filter_map(Event::topic));
             topics.into_iter().for_each(|topic| self.topics.offer(topic.to_owned()));
         }
-        if let Some(term) = options.term.filter(|_| self.terms.found.is_empty()) {
+        if let Some(term) = options.term
+            && self.terms.found.is_empty()
+        {
             let terms = trace.terms();
             if terms.contains(&term) || trace.events_of(&[Kind::Log]).any(|event| is_in_term(event, term)) {
                 self.terms.found.insert(term.to_string());
