@@ -15,6 +15,7 @@ const ENOUGH_FAILURES: u64 = 7;
 
 /// How many of how many runs failed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Count {
     /// The runs that failed.
     pub failed: u64,

@@ -36,6 +36,8 @@ pub const MAX_DECIDING: usize = 4;
 
 const UNAWAITED: &str = "The test does not wait for that task. Make it wait, unless the program promises to.";
 
+const WAIT_FOR_WORK: &str = "Make that task wait for the work that must come first.";
+
 const SORT: &str = "Sort the entries, or compare them without regard to order.";
 
 const RECHECK: &str = "The task has released this lock in between. Check the state again after acquiring it.";
@@ -143,7 +145,7 @@ impl<'t> Deciding<'t> {
             return self.cause();
         }
         cause.text = format!("can fail by itself, but passes if {}", self.held(self.trace.event(first.event)));
-        cause.remedy.clear();
+        cause.remedy = WAIT_FOR_WORK.into();
         Some(cause)
     }
 

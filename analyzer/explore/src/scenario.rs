@@ -152,6 +152,7 @@ pub(super) fn fired(trace: &Trace) -> impl Iterator<Item = Fired> {
 
 /// What has happened in a scenario, in words.
 #[derive(Clone, Default, serde::Serialize, serde::Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Outline {
     pub steps: Vec<String>,
     /// The faults among them that the course's tester does not produce.
@@ -168,6 +169,7 @@ pub struct Outline {
 
 /// A change of a file without whose loss a scenario does not fail.
 #[derive(Clone, serde::Serialize, serde::Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LostWrite {
     pub src: String,
     pub text: String,

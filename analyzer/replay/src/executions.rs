@@ -43,6 +43,7 @@ pub struct Execution {
 
 /// A value that an execution has read or written.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Operand {
     /// The expression, as the source or the user spells it.
     pub name: String,

@@ -47,8 +47,9 @@ impl Recording {
     }
 }
 
-/// What happened to the value in a [`Step`].
+/// What happened to the value in a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
     /// A local variable has it, before any other place.

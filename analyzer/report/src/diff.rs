@@ -28,8 +28,9 @@ pub struct Options {
     pub all: bool,
 }
 
-/// The result of [`compare`].
+/// How the bad runs differ from the good ones.
 #[derive(Clone, Debug, Default, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "diff"))]
 pub struct Comparison {
     /// Whether the runs differ by more than timing noise.
     pub differ: bool,
@@ -51,6 +52,7 @@ pub struct Comparison {
 
 /// A behavior that one side shows more than the other.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Difference {
     /// Its description.
     pub what: String,
@@ -72,6 +74,7 @@ pub struct Difference {
 
 /// How often one side shows a behavior.
 #[derive(Clone, Copy, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Frequency {
     /// The runs that show it.
     pub runs: usize,

@@ -13,6 +13,8 @@ pub mod prints;
 pub mod project_files;
 pub mod report;
 pub mod rules;
+#[cfg(feature = "schema")]
+pub mod schema;
 pub mod settings;
 pub mod statistics;
 #[cfg(test)]

@@ -45,7 +45,7 @@ pub use self::build::options::{Options, WARNING};
 pub use self::build::unexpected_problems;
 pub use self::ci::Invocation;
 pub use self::groups::Group;
-pub use self::json::write as write_json;
+pub use self::json::{CheckDto, write as write_json};
 pub use self::style::Style;
 pub use self::text::{UNLINKED, digest, write_without_next_steps};
 pub use peerscope_trace::text::duration;

@@ -14,6 +14,7 @@ use super::transcript::{PackageRun, Transcript};
 
 /// Tests that ran and were not recorded, for one cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Unrecorded {
     pub cause: String,
     pub tests: Vec<String>,
@@ -114,8 +115,8 @@ pub(super) struct Recorded {
 const LOST: &str = "events were lost while recording; is the disk full, or the trace at its size limit?";
 const NOT_WRITTEN: &str =
     "no trace was written; is the disk full, or does the command replace GOFLAGS or PEERSCOPE_TRACE?";
-const NO_TRACE: &str = "Rust tests must use the peerscope crate, and Go tests must be built by the command (for a script, \
-    pass `--go always`)";
+const NO_TRACE: &str = "Rust tests must use the peerscope crate or `--simulate`, and Go tests must be built by the \
+    command (for a script, pass `--go always`)";
 
 impl Recorded {
     /// The tests that `transcript` shows and the traces lack. `is_test` is set if the command is known to run tests.

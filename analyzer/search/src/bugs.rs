@@ -28,6 +28,7 @@ const MAX_CLOSED: usize = 50;
 
 /// What a bug of a lab does to the course's tests, from the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Group {
     FailsTest,

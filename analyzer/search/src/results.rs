@@ -20,6 +20,8 @@ use peerscope_report::report::Style;
 use peerscope_run::os;
 
 pub use self::html::index;
+#[cfg(feature = "schema")]
+pub use self::json::schemas;
 
 /// The outcome of a command, which determines the exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -77,11 +77,13 @@ impl Provocation {
 
 /// The runs of the experiment that has found a cause.
 #[derive(Clone, Copy, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Experiment"))]
 pub struct Support {
     pub name: &'static str,
-    /// How many of them had the same failure, how many passed, and how many different seeds they had.
+    /// How many of them had the same failure.
     pub failed: usize,
     pub passed: usize,
+    /// How many different seeds they had.
     pub(crate) seeds: usize,
 }
 

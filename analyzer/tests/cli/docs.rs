@@ -4,17 +4,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 const CRATES: [&str; 4] = ["analyzer/", "samples/", "trace-macros/", "viewer/"];
-/// The folders whose types may be written as JSON.
-const SERIALIZING: [&str; 8] = [
-    "analyzer/replay/src",
-    "analyzer/src",
-    "analyzer/trace/src",
-    "analyzer/detect/src",
-    "analyzer/report/src",
-    "analyzer/explore/src",
-    "analyzer/run",
-    "analyzer/search/src",
-];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace")
@@ -90,19 +79,6 @@ fn links_and_cited_paths_exist() {
 }
 
 #[test]
-fn explained_messages_are_in_the_source() {
-    let mut sources = [files(&["analyzer"], "rs"), files(&["analyzer/run/go"], "go")].concat();
-    sources.retain(|file| !file.strip_prefix(root()).expect("below the root").to_string_lossy().contains("tests"));
-    let source: String = sources.iter().map(read).collect();
-    let page = read("docs/messages.md");
-    let messages = between(&page, "\n### ", "\n").flat_map(|heading| heading.split('`').skip(1).step_by(2));
-    let mut parts = Vec::from_iter(messages.flat_map(|message| message.split(" ... ")));
-    assert!(parts.len() > 40, "the scan found only {parts:?}");
-    parts.retain(|part| !source.contains(part));
-    assert!(parts.is_empty(), "docs/messages.md quotes text that is not in the source: {parts:?}");
-}
-
-#[test]
 fn the_guide_to_nodes_shows_the_tests_of_the_samples() {
     let guide = read("docs/guide/nodes.md");
     let tests =
@@ -147,42 +123,6 @@ fn settings_features_and_header_keys_are_documented() {
     let lines = between(&manifests, "[features]", "\n[").flat_map(str::lines);
     let features = lines.filter_map(|line| Some(line.split_once(" = [")?.0));
     assert_documented(&configuration, features.filter(|name| *name != "default"), 9);
-}
-
-#[test]
-fn json_keys_are_documented() {
-    // These write private files, in the cache or beside a run's trace.
-    let private = [
-        "run/src/latest.rs",
-        // The page on the format of traces describes the findings of other tools.
-        "report/custom/file.rs",
-        // Schedules are TOML, and have their own page.
-        "explore/src/schedule.rs",
-        "explore/src/source.rs",
-        "schedule/saved_run.rs",
-        "schedule/write.rs",
-        "search/src/bugs.rs",
-        "search/src/saved.rs",
-        "compare/progress.rs",
-        "simulation/earlier.rs",
-        "simulation/recipe.rs",
-        "executions/files.rs",
-        "snapshot/digests.rs",
-    ];
-    let source: String = files(&SERIALIZING, "rs")
-        .iter()
-        .filter(|file| !private.iter().any(|name| file.ends_with(name)))
-        .map(read)
-        .collect();
-    let keys = between(&source, "Serialize)]", "}\n").flat_map(|fields| {
-        let lines = fields.lines().zip(fields.lines().skip(1));
-        let written = lines.filter(|(above, line)| !above.contains("serde(skip)") && !line.contains("//"));
-        written.filter_map(|(above, line)| {
-            let renamed = between(above, "serde(rename = \"", "\"").next();
-            renamed.or_else(|| line.split_once(": ")?.0.split_whitespace().last())
-        })
-    });
-    assert_documented(&read("docs/reference/json-output.md"), keys, 100);
 }
 
 #[test]

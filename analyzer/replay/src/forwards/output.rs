@@ -154,6 +154,7 @@ fn note(gap: &Gap) -> String {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Step"))]
 struct JsonStep<'a> {
     ts: u64,
     cluster: Option<String>,
@@ -163,29 +164,43 @@ struct JsonStep<'a> {
     src: Option<&'a str>,
     source: Option<String>,
     action: Action,
+    /// An expression such as `kv.data["a"]`, or a log entry such as `entry 4`.
     place: Option<&'a str>,
+    /// What the place has afterwards. `…` stands for a part that is not shown or not recorded.
     text: Option<&'a str>,
     description: String,
 }
 
+/// A place that is known to have the value.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Copy"))]
 struct JsonCopy<'a> {
     cluster: Option<String>,
     peer: Option<String>,
     place: &'a str,
     text: Option<&'a str>,
+    /// The time since which its peer has not been running.
     stopped: Option<u64>,
 }
 
+/// Where a value went.
 #[derive(Serialize)]
-struct Json<'a> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "follow"))]
+pub struct Json<'a> {
+    /// The string or the digits that were followed.
     value: &'a str,
+    /// The selected steps, in the order of time. Only `--first` and `--last` leave any out.
     steps: Vec<JsonStep<'a>>,
+    /// The number of all steps up to the end of `--time`.
     total: usize,
+    /// How many of those `--peer` and `--time` select.
     matched: usize,
+    /// How often a local variable or a parameter got the value. Those are not steps.
     local_copies: usize,
+    /// The time that `copies` is about.
     end: u64,
     copies: Vec<JsonCopy<'a>>,
+    /// What the answer lacks, such as the start of a long run.
     notes: Vec<String>,
 }
 

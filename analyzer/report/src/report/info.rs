@@ -41,7 +41,33 @@ pub struct Info {
     notes: Vec<String>,
 }
 
+/// A summary of a run.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "info"))]
+pub(crate) struct InfoDto<'r> {
+    version: u32,
+    traces: Vec<super::json::TraceDto<'r>>,
+    /// The header of each file.
+    headers: Vec<BTreeMap<&'r str, &'r str>>,
+    events: usize,
+    /// The duration of the run.
+    ns: u64,
+    lost_events: u64,
+    /// The number of RPC ids that were used for more than one request.
+    rpcs_sent_twice: usize,
+    panics: &'r [PanicNote],
+    /// The number of tasks that have not ended, and wait for nothing that is tracked.
+    open_without_wait: usize,
+    notes: &'r [String],
+    peers: &'r [PeerInfo],
+    tests: &'r [String],
+    locks: &'r [LockInfo],
+    /// The number of events of each kind.
+    kinds: BTreeMap<&'r str, usize>,
+}
+
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct PeerInfo {
     id: String,
     name: String,
@@ -54,6 +80,7 @@ struct PeerInfo {
 }
 
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct LockInfo {
     id: String,
     name: String,
@@ -187,23 +214,6 @@ impl Info {
     /// # Errors
     /// If writing to `out` fails.
     pub fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
-        #[derive(Serialize)]
-        struct InfoDto<'r> {
-            version: u32,
-            traces: Vec<super::json::TraceDto<'r>>,
-            headers: Vec<BTreeMap<&'r str, &'r str>>,
-            events: usize,
-            ns: u64,
-            lost_events: u64,
-            rpcs_sent_twice: usize,
-            panics: &'r [PanicNote],
-            open_without_wait: usize,
-            notes: &'r [String],
-            peers: &'r [PeerInfo],
-            tests: &'r [String],
-            locks: &'r [LockInfo],
-            kinds: BTreeMap<&'r str, usize>,
-        }
         let dto = InfoDto {
             version: 1,
             traces: self.traces.iter().map(Into::into).collect(),

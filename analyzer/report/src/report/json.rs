@@ -1,6 +1,7 @@
 //! Writes reports as JSON. The output has its own types (`*Dto`), so that internal types can change without changing
 //! the released format.
 
+use std::borrow::Cow;
 use std::io::{self, Write};
 
 use serde::Serialize;
@@ -13,23 +14,35 @@ use super::{ClockNote, Detail, FindingNote, Format, GapNote, Group, Logs, Report
 /// The entry in [`super::FORMATS`]. JSON ignores the style.
 pub(super) const FORMAT: Format = Format { name: "json", write: |report, out, _| report.write_json(out) };
 
+/// The findings of a run.
 #[derive(Serialize)]
-struct Check<'r> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "check"))]
+pub struct CheckDto<'r> {
     version: u32,
+    /// One for each file.
     traces: Vec<TraceDto<'r>>,
+    /// Grouped, with causes before their consequences. With `--all`, they are not grouped.
     findings: Vec<FindingDto<'r>>,
     gaps: Vec<GapDto<'r>>,
+    /// The detectors that had the events they need, and found nothing.
     clean: &'r [&'static str],
+    /// The detectors that are not applicable.
     idle: Vec<&'static str>,
+    /// The detectors whose findings another detector reports.
     reported_elsewhere: &'r [&'static str],
+    /// The detectors that were skipped.
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     skipped: &'r [&'static str],
+    /// The number of findings that `allow!` has suppressed.
     suppressed: u64,
+    /// Only for imported logs.
     #[serde(skip_serializing_if = "Option::is_none")]
     logs: Option<&'r Logs>,
 }
 
+/// A file, with the numbers of its events, peers and tasks.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Trace"))]
 pub(super) struct TraceDto<'r> {
     path: &'r str,
     events: usize,
@@ -42,50 +55,70 @@ pub(super) struct TraceDto<'r> {
 
 /// The clock correction applied to a file from another machine.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Clock"))]
 struct ClockDto {
     offset_ns: i64,
     drift_ppb: i64,
+    /// The bound of its error, or `None` if there is none.
     within_ns: Option<u64>,
 }
 
+/// A defect of a file.
 #[derive(Serialize)]
-struct ProblemDto<'r> {
-    what: &'r str,
-    detail: &'r str,
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Problem"))]
+pub(super) struct ProblemDto<'r> {
+    /// Such as `truncated`, `corrupt` or `lost`.
+    pub(super) what: &'r str,
+    pub(super) detail: &'r str,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Finding"))]
 struct FindingDto<'r> {
+    /// Such as `self-deadlock/1`.
     id: &'r str,
     detector: &'r str,
+    /// `happened`, `predicted` or `suspected`.
     class: &'r str,
+    /// `error`, `warning` or `info`.
     severity: &'r str,
     title: &'r str,
+    /// How often it occurred.
     count: usize,
     test: Option<&'r str>,
     cluster: Option<&'r str>,
-    peers: &'r [String],
+    peers: Cow<'r, [String]>,
     term: Option<u64>,
     phase: Option<&'r str>,
     ts: u64,
+    /// The simulated time.
     #[serde(skip_serializing_if = "Option::is_none")]
     sim: Option<u64>,
     witnesses: Vec<WitnessDto<'r>>,
+    /// The responsible source line.
     src: Option<&'r str>,
+    /// The ids of its causes. It is empty for a root cause.
     caused_by: Vec<&'r str>,
+    /// Whether its test has peers and failed, and no link to that failure was found.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     unrelated: bool,
     fix: &'r str,
+    /// For a failed Raft test without a cause.
     #[serde(skip_serializing_if = "Option::is_none")]
     counts: Option<CountsDto<'r>>,
+    /// For a prediction: running each task up to these events reaches the bug.
     #[serde(skip_serializing_if = "<[u32]>::is_empty")]
     schedule: &'r [u32],
+    /// The findings of its group, if there are several.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     occurrences: Vec<FindingDto<'r>>,
 }
 
+/// An event that proves a finding.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Witness"))]
 struct WitnessDto<'r> {
+    /// An index into `traces`.
     trace: usize,
     event: u32,
     ts: u64,
@@ -93,32 +126,41 @@ struct WitnessDto<'r> {
     sim: Option<u64>,
     peer: Option<&'r str>,
     task: Option<&'r str>,
+    /// For the kind `stack`, `src` is the line that the task has reached after the event.
     kind: &'r str,
     text: &'r str,
     src: Option<&'r str>,
+    /// The lines in the setters and wrappers that `src` has called, outermost first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     via: Vec<&'r str>,
 }
 
+/// A detector that lacks events.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Gap"))]
 struct GapDto<'r> {
     detector: &'r str,
     why: String,
     peers: &'r [String],
+    /// Indexes into `traces`.
     #[serde(skip_serializing_if = "<[usize]>::is_empty")]
     traces: &'r [usize],
 }
 
 pub(super) fn check(report: &Report, out: &mut dyn Write, detail: Detail) -> io::Result<()> {
-    let mut groups = if detail.all { report.ungrouped() } else { report.groups() };
-    // In this order every cause precedes its consequences.
-    groups.sort_by_key(|group| group.occurrences[0]);
-    write(
-        out,
-        &Check {
+    write(out, &CheckDto::new(report, detail))
+}
+
+impl<'r> CheckDto<'r> {
+    /// Returns `report` in the form that `peerscope check` writes.
+    pub fn new(report: &'r Report, detail: Detail) -> Self {
+        let mut groups = if detail.all { report.ungrouped() } else { report.groups() };
+        // In this order every cause precedes its consequences.
+        groups.sort_by_key(|group| group.occurrences[0]);
+        CheckDto {
             version: 1,
             traces: report.traces.iter().map(TraceDto::from).collect(),
-            findings: groups.iter().map(|group| grouped(report, group)).collect(),
+            findings: groups.into_iter().map(|group| grouped(report, group)).collect(),
             gaps: report.gaps.iter().map(GapDto::from).collect(),
             clean: &report.clean,
             idle: report.idle.iter().map(|(name, _)| *name).collect(),
@@ -126,15 +168,15 @@ pub(super) fn check(report: &Report, out: &mut dyn Write, detail: Detail) -> io:
             skipped: &report.skipped,
             suppressed: report.suppressed,
             logs: report.logs.as_ref(),
-        },
-    )
+        }
+    }
 }
 
-fn grouped<'r>(report: &'r Report, group: &'r Group) -> FindingDto<'r> {
+fn grouped(report: &Report, group: Group) -> FindingDto<'_> {
     let occurrences = group.occurrences.iter().filter(|_| group.occurrences.len() > 1);
     FindingDto {
         count: group.count,
-        peers: &group.peers,
+        peers: Cow::Owned(group.peers),
         unrelated: group.is_unrelated,
         caused_by: group.causes.iter().map(|cause| &*report.findings[*cause].id).collect(),
         occurrences: occurrences.map(|index| FindingDto::from(&report.findings[*index])).collect(),
@@ -164,7 +206,7 @@ impl<'r> From<&'r FindingNote> for FindingDto<'r> {
             count: note.count,
             test: note.test.as_deref(),
             cluster: note.cluster.as_deref(),
-            peers: &note.peers,
+            peers: Cow::Borrowed(&note.peers),
             term: note.term,
             phase: note.phase.as_deref(),
             ts: note.ts,

@@ -6,7 +6,7 @@
 
 mod describe;
 pub mod fields;
-mod json;
+pub(crate) mod json;
 pub(crate) mod line;
 mod misses;
 mod page;

@@ -19,6 +19,7 @@ use super::style::{Ink, Pen};
 const MAX_SHOWN: usize = 10;
 
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Panic"))]
 pub(super) struct PanicNote {
     event: u32,
     ts: u64,

@@ -40,6 +40,7 @@ pub struct StepId(pub u32);
 
 /// A value that a step read or wrote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Value {
     /// The expression, as in the source.
     pub name: String,
@@ -57,6 +58,7 @@ impl fmt::Display for Value {
 
 /// A statement that ran, and what it saw.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Place {
     /// Its `file:line`.
     pub src: String,
@@ -88,6 +90,7 @@ pub struct Place {
 
 /// The statements that led to something. It states facts, and claims no cause.
 #[derive(Clone, Debug, Default, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "why"))]
 pub struct Provenance {
     /// What happened to the request that it follows, in one sentence.
     #[serde(skip_serializing_if = "Option::is_none")]

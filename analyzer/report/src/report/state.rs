@@ -158,29 +158,39 @@ fn write_logs(pen: &mut Pen<'_>, state: &ClusterState) -> io::Result<()> {
     Ok(())
 }
 
+/// The state of each Raft group at one moment.
 #[derive(Serialize)]
-struct StatesDto<'s> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "state"))]
+pub(crate) struct StatesDto<'s> {
     version: u32,
     clusters: Vec<ClusterDto<'s>>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "ClusterState"))]
 struct ClusterDto<'s> {
+    /// The number of the event.
     at: u32,
     ts: u64,
     test: Option<String>,
     cluster: Option<String>,
+    /// The peer to which `next_index` and `match_index` belong.
     leader: Option<String>,
+    /// The lowest index at which two logs hold different entries.
     divergence: Option<u64>,
+    /// The indexes that the finding or the event is about.
     focus: &'s [u64],
     peers: Vec<PeerDto<'s>>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "PeerState"))]
 struct PeerDto<'s> {
     peer: String,
     name: &'s str,
+    /// `stopped`, `disconnected` or `partitioned`.
     fault: Option<&'s str>,
+    /// Whether events of it may be missing by then, so that the other values may be out of date.
     uncertain: bool,
     role: Option<&'s str>,
     term: Option<u64>,
@@ -192,24 +202,30 @@ struct PeerDto<'s> {
     next_index: Option<u64>,
     match_index: Option<u64>,
     persisted: Option<PersistedDto<'s>>,
+    /// Ranges of entries, folded to `--width`.
     log: Vec<RangeDto>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Persisted"))]
 struct PersistedDto<'s> {
     term: Option<u64>,
     voted_for: Option<&'s str>,
     last_index: Option<u64>,
+    /// Whether one of these differs from the current value.
     stale: bool,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "LogRange"))]
 struct RangeDto {
+    /// `entries`, `snapshot` or `unknown`.
     kind: &'static str,
     first: u64,
     last: u64,
     first_term: Option<u64>,
     last_term: Option<u64>,
+    /// The event that wrote the first entry.
     event: Option<u32>,
 }
 

@@ -41,6 +41,7 @@ use peerscope_trace::text::duration::{self, timestamp};
 use peerscope_trace::text::{count, enumerate};
 
 use self::stalls::cause;
+use super::json::ProblemDto;
 use super::panics::{self, PanicNote};
 use super::style::{Ink, Pen, Style};
 
@@ -85,7 +86,28 @@ pub enum Evidence {
     Slots,
 }
 
+/// The unfinished tasks at one moment.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "stuck"))]
+pub(crate) struct StuckDto<'r> {
+    version: u32,
+    /// The number of the event.
+    at: Option<u32>,
+    ts: u64,
+    waiting: Vec<&'r TaskNote>,
+    running: Vec<&'r TaskNote>,
+    /// The cycles in the wait-for graph, as lists of tasks.
+    cycles: &'r [Vec<String>],
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    overdue: &'r [OverdueNote],
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    ended: &'r [Ended],
+    panics: &'r [PanicNote],
+    problems: Vec<ProblemDto<'r>>,
+}
+
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Task"))]
 struct TaskNote {
     #[serde(skip)]
     id: Option<TaskId>,
@@ -105,6 +127,8 @@ struct TaskNote {
     stack: Option<String>,
     /// Its wait chain up to the root, or `None` if it is in no recorded wait.
     waits: Option<String>,
+    /// How that chain ends: `cycle`, `holder-ended`, `no-waker` (an async task that nothing will wake), `standstill`
+    /// (all tasks wait), `running`, `sleeping`, `not-handled` (an RPC) or `unknown`.
     root: Option<&'static str>,
     /// For a wait that any task can end: the task that last performed the operation that ends such a wait.
     last_operation: Option<String>,
@@ -112,11 +136,14 @@ struct TaskNote {
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<String>,
     holds: Vec<HoldNote>,
+    /// Whether it may wait forever.
     daemon: bool,
     /// How many goroutines it stands for, if it is a stack of a goroutine profile.
     #[serde(skip_serializing_if = "Option::is_none")]
     count: Option<u32>,
+    /// `hung`, `uncertain`, `idle` or `continues`.
     #[serde(serialize_with = "outlook_name")]
+    #[cfg_attr(feature = "schema", schemars(with = "String"))]
     outlook: Outlook,
     /// Whether a supervisor may end the run because of this task.
     #[serde(skip)]
@@ -151,6 +178,7 @@ fn outlook_name<S: Serializer>(outlook: &Outlook, out: S) -> Result<S::Ok, S::Er
 }
 
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Hold"))]
 struct HoldNote {
     lock: String,
     lock_id: String,
@@ -447,26 +475,6 @@ impl StuckReport {
     /// # Errors
     /// If writing to `out` fails.
     pub fn write_json(&self, out: &mut dyn Write) -> io::Result<()> {
-        #[derive(Serialize)]
-        struct ProblemDto<'r> {
-            what: &'r str,
-            detail: &'r str,
-        }
-        #[derive(Serialize)]
-        struct StuckDto<'r> {
-            version: u32,
-            at: Option<u32>,
-            ts: u64,
-            waiting: Vec<&'r TaskNote>,
-            running: Vec<&'r TaskNote>,
-            cycles: &'r [Vec<String>],
-            #[serde(skip_serializing_if = "<[_]>::is_empty")]
-            overdue: &'r [OverdueNote],
-            #[serde(skip_serializing_if = "<[_]>::is_empty")]
-            ended: &'r [Ended],
-            panics: &'r [PanicNote],
-            problems: Vec<ProblemDto<'r>>,
-        }
         let problems = self.problems.iter().map(|(what, detail)| ProblemDto { what, detail }).collect();
         let waiting = self.waiting.iter().chain(self.goroutines(true)).collect();
         let running = self.running.iter().chain(self.goroutines(false)).collect();

@@ -17,6 +17,7 @@ const MAX_CLUSTERS: usize = 12;
 
 /// The time without a leader in one cluster.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct Leaderless {
     test: Option<String>,
     cluster: Option<String>,
@@ -30,6 +31,7 @@ pub(super) struct Leaderless {
 }
 
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Period {
     ts: u64,
     duration_ns: u64,

@@ -24,12 +24,14 @@ use crate::words::names;
 /// The text form lists this many rows per section.
 const MAX_ROWS: usize = 12;
 
-/// Event counts and duration percentiles of one run. It serializes to the JSON of `peerscope stats`.
+/// The numbers of events and the durations in one run.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "stats"))]
 pub struct Summary {
     version: u32,
     events: usize,
     kinds: BTreeMap<String, usize>,
+    /// The latencies of each method, with the largest total first.
     rpcs: Vec<Distribution>,
     messages: Vec<Distribution>,
     /// The messages that `messages` leaves out, because their latency and outcome are guesses.
@@ -42,11 +44,14 @@ pub struct Summary {
     without_leader: Vec<Leaderless>,
 }
 
+/// Some durations. Its percentiles are by nearest rank.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Distribution {
     /// The method, or what reports call the lock or channel.
     name: Option<String>,
     count: usize,
+    /// How many have no duration.
     unfinished: usize,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     outcomes: BTreeMap<String, usize>,
@@ -55,6 +60,7 @@ struct Distribution {
     p90_ns: Option<u64>,
     p99_ns: Option<u64>,
     max_ns: Option<u64>,
+    /// The event that began the longest.
     max_event: Option<u32>,
     /// The tasks that held the lock during the longest wait, the longest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -68,9 +74,12 @@ struct Distribution {
 }
 
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Holder {
     name: String,
+    /// The event that began its longest hold.
     event: u32,
+    /// Its part of the wait.
     held_ns: u64,
 }
 

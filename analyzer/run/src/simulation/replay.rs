@@ -29,6 +29,7 @@ const USUAL_CAUSES: &str = "this usually comes from input that the seed does not
 
 /// How to repeat a run. Soak journals store it.
 #[derive(Clone, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Replay {
     /// A `peerscope test` command, quoted for a shell.

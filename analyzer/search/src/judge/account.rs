@@ -1,7 +1,7 @@
 //! The account of a search: what it was asked to check and has not checked, or has checked less well.
 //!
 //! Whatever skips, sets aside, falls back or truncates makes an entry here. The judge derives the exit status from it,
-//! and every report prints it. `docs/reference/gaps.md` lists the entries.
+//! and every report prints it. `docs/reference/gaps.md` describes the weights.
 
 use std::collections::BTreeMap;
 

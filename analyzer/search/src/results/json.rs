@@ -1,5 +1,6 @@
-//! Writes results as JSON, for programs. Each command has its own keys, which `docs/reference/json-output.md` describes.
+//! Writes results as JSON, for programs. The comments on the types of these modules describe the keys in the schema.
 
+mod failure;
 mod fix;
 mod run;
 mod search;
@@ -13,16 +14,22 @@ use super::{Results, text};
 
 const VERSION: u32 = 1;
 
-/// Writes the keys of the command, and then the version of the format and the text report.
 pub(super) fn write(results: Results<'_>, out: &mut dyn Write) -> io::Result<()> {
-    let mut all = match results {
-        Results::Test(tested) => run::of_tested(tested),
-        Results::Search(summary) => search::of(summary),
-        Results::Confirm(answer) => fix::of(answer),
-        // Its released form has neither a version nor the text.
-        Results::Soak(summary) => return soak::write(summary, out),
-    };
-    all["version"] = VERSION.into();
-    all["text"] = text::plain(results).into();
-    write_json(out, &all)
+    match results {
+        Results::Test(tested) => write_json(out, &run::of_tested(tested, text::plain(results))),
+        Results::Search(summary) => write_json(out, &search::of(summary, text::plain(results))),
+        Results::Confirm(answer) => write_json(out, &fix::of(answer, text::plain(results))),
+        Results::Soak(summary) => soak::write(summary, out),
+    }
+}
+
+/// Adds the outputs of `test`, `search`, `confirm` and `soak` to `generator`, and returns a reference to each.
+#[cfg(feature = "schema")]
+pub fn schemas(generator: &mut schemars::SchemaGenerator) -> Vec<schemars::Schema> {
+    vec![
+        generator.subschema_for::<run::TestedDto<'_>>(),
+        generator.subschema_for::<search::SearchDto<'_>>(),
+        generator.subschema_for::<fix::ConfirmDto<'_>>(),
+        generator.subschema_for::<soak::SoakDto<'_>>(),
+    ]
 }

@@ -186,6 +186,7 @@ pub(super) fn simplest<'r>(group: &[&'r Record]) -> &'r Record {
 
 /// A proportion with its 95% Wilson score interval, which is usable even when no run fails.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct Rate {
     pub(super) estimate: f64,
     pub(super) low: f64,

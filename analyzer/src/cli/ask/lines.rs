@@ -56,15 +56,21 @@ pub(in crate::cli) struct Args {
     format: Format,
 }
 
+/// How often the lines of a file, or the functions of a program, ran.
 #[derive(Default, Serialize)]
-struct Answer {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "lines"))]
+pub(in crate::cli) struct Answer {
+    /// A label for each `--peer` and `--time`. `counts` has a number for each.
     columns: Vec<String>,
+    /// For a file.
     lines: Vec<Line>,
+    /// Without a file.
     functions: Vec<Function>,
     notes: Vec<String>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Line {
     src: String,
     line: u32,
@@ -75,6 +81,7 @@ struct Line {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Function {
     src: String,
     function: String,

@@ -1,12 +1,13 @@
 //! `peerscope print`: lists every execution of some lines, as if they had had a print.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use peerscope_replay::answers::{Answers, TOPIC};
-use peerscope_replay::executions::{Execution, Executions, Numbering, Recording, Who, split};
+use peerscope_replay::executions::{Execution, Executions, Numbering, Operand, Recording, Who, split};
 use peerscope_replay::values::Replay;
 use peerscope_report::report::escape::{Escaped, quoted};
 use peerscope_report::report::{self, duration};
@@ -15,7 +16,7 @@ use peerscope_run::launcher::probe::Probe;
 use peerscope_run::private;
 use peerscope_search::results::Exit;
 use peerscope_trace::model::Trace;
-use serde_json::json;
+use serde::Serialize;
 
 use super::Common;
 use super::lines::find_all_peers;
@@ -366,31 +367,69 @@ impl Answer<'_> {
         text
     }
 
-    fn to_json(&self, numbering: &Numbering) -> serde_json::Value {
+    fn to_json(&self, numbering: &Numbering) -> PrintDto<'_> {
         let trace = self.trace;
-        let row = |(execution, who): &(Execution, Who)| {
-            json!({
-                "src": execution.src,
-                "source": self.lines.iter().find(|(src, _)| *src == execution.src).map(|(_, text)| text),
-                "ts": execution.moment.ts,
-                "task": who.task.map(|_| execution.moment.task),
-                "cluster": who.cluster.map(|cluster| trace.clusters().name(cluster)),
-                "peer": who.peer.map(|peer| trace.peers().name(peer)),
-                "term": who.term.map(|term| term.0),
-                "after": numbering.event_before(execution.moment).map(|event| event.0),
-                "outcome": execution.outcome,
-                "values": execution.values,
-            })
-        };
-        json!({
-            "executions": Vec::from_iter(self.rows.iter().copied().map(row)),
-            "total": self.total,
-            "matched": self.matched,
-            "trace": self.merged.as_ref().map(|path| path.to_string_lossy()),
-            "notes": self.warnings,
-        "hints": self.hints,
-        })
+        let mut executions = Vec::new();
+        for (execution, who) in self.rows.iter().copied() {
+            let line = self.lines.iter().find(|(src, _)| *src == execution.src);
+            executions.push(ExecutionDto {
+                src: &execution.src,
+                source: line.map(|(_, text)| text.as_str()),
+                ts: execution.moment.ts,
+                task: who.task.map(|_| execution.moment.task),
+                cluster: who.cluster.map(|cluster| trace.clusters().name(cluster)),
+                peer: who.peer.map(|peer| trace.peers().name(peer)),
+                term: who.term.map(|term| term.0),
+                after: numbering.event_before(execution.moment).map(|event| event.0),
+                outcome: execution.outcome,
+                values: &execution.values,
+            });
+        }
+        PrintDto {
+            executions,
+            total: self.total,
+            matched: self.matched,
+            trace: self.merged.as_ref().map(|path| path.to_string_lossy()),
+            notes: &self.warnings,
+            hints: &self.hints,
+        }
     }
+}
+
+/// The executions of some lines.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "print"))]
+pub(in crate::cli) struct PrintDto<'a> {
+    /// Those that are shown, in the order of the run.
+    executions: Vec<ExecutionDto<'a>>,
+    /// How often the lines ran.
+    total: usize,
+    /// How many of those `--where` and `--time` select.
+    matched: usize,
+    /// The path of a trace that has the selected executions as events.
+    trace: Option<Cow<'a, str>>,
+    /// What the answer lacks, and whether the replay differed from the run.
+    notes: &'a [String],
+    /// What else to ask, such as the fields that a filter can use.
+    hints: &'a [String],
+}
+
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Execution"))]
+struct ExecutionDto<'a> {
+    src: &'a str,
+    /// The text of that line.
+    source: Option<&'a str>,
+    ts: u64,
+    task: Option<u32>,
+    cluster: Option<Cow<'a, str>>,
+    peer: Option<Cow<'a, str>>,
+    term: Option<u64>,
+    /// The test's last event before it that is no log line.
+    after: Option<u32>,
+    /// Whether its condition held, if it has one.
+    outcome: Option<bool>,
+    values: &'a [Operand],
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ const MAX_TEXT: usize = 130;
 
 /// The summary of one run's logs.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Logs {
     /// Whether they have any line that is only text.
     #[serde(skip)]
@@ -32,6 +33,7 @@ pub struct Logs {
 }
 
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct Leader {
     event: u32,
     ts: u64,
@@ -49,12 +51,15 @@ struct Leader {
 }
 
 #[derive(Clone, Copy, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct WithoutLeader {
     total_ns: u64,
     observed_ns: u64,
 }
 
+/// A group of similar lines that report an error.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 struct ErrorLines {
     /// The first of them.
     event: u32,

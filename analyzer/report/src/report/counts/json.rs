@@ -5,20 +5,27 @@ use std::collections::BTreeMap;
 use peerscope_detect::counts::{Counts, Found, Link, Peer, Rejection, Requests};
 use serde::Serialize;
 
+/// What the peers of a Raft group did in a period.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Counts"))]
 pub(crate) struct CountsDto<'r> {
     cluster: Option<&'r str>,
+    /// The first event of the period.
     since: u32,
+    /// Its last event.
     until: u32,
     for_ns: u64,
+    /// It is false if the trace has gaps, so that a count may be too low.
     complete: bool,
     peers: Vec<PeerDto<'r>>,
     links: Vec<LinkDto<'r>>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "PeerCounts"))]
 struct PeerDto<'r> {
     peer: &'r str,
+    /// `running`, `partitioned`, `disconnected` or `stopped`.
     status: &'static str,
     role: Option<&'r str>,
     term: Option<u64>,
@@ -31,19 +38,23 @@ struct PeerDto<'r> {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Elections"))]
 struct ElectionsDto {
     started: usize,
     won: usize,
     prevotes: usize,
+    /// Its requests for votes.
     votes: Option<RequestsDto>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Link"))]
 struct LinkDto<'r> {
     from: &'r str,
     to: &'r str,
     #[serde(skip_serializing_if = "Option::is_none")]
     appends: Option<RequestsDto>,
+    /// How many of the appends had entries.
     with_entries: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     snapshots: Option<RequestsDto>,
@@ -55,17 +66,23 @@ struct LinkDto<'r> {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Rejection"))]
 struct RejectionDto {
+    /// The reply.
     event: u32,
     prev_index: u64,
     prev_term: Option<u64>,
+    /// What the follower had at `prev_index`: `entry`, `nothing` or `snapshot`.
     found: Option<&'static str>,
     found_term: Option<u64>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Requests"))]
 struct RequestsDto {
     sent: usize,
+    /// By kind: `accepted`, `higher_term`, `newer_log`, `already_voted`, `no_reason` (a refused vote with none of those
+    /// reasons), `rejected` (any other) and `answered` (no result is recorded).
     replies: BTreeMap<&'static str, usize>,
     unanswered: usize,
 }

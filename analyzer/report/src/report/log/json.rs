@@ -10,15 +10,19 @@ use super::fields::Fields;
 use super::primitive::primitive_of;
 use super::{Filtered, Options, describe, filed_term, time_of_day_of};
 
+/// One event. The command writes one such object on each line.
 #[derive(Serialize)]
-struct LineDto<'r> {
-    /// The event's number, which is known only for a whole trace.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "log"))]
+pub(crate) struct LineDto<'r> {
+    /// Its number. `--follow` omits it.
     #[serde(skip_serializing_if = "Option::is_none")]
     event: Option<u64>,
+    /// The time, after the alignment of clocks.
     ts: u64,
     /// The timestamp in the file, if clock alignment changed it.
     #[serde(skip_serializing_if = "Option::is_none")]
     own_ts: Option<u64>,
+    /// The simulated time.
     #[serde(skip_serializing_if = "Option::is_none")]
     sim: Option<u64>,
     /// The time that the line of an imported log shows.
@@ -39,6 +43,8 @@ struct LineDto<'r> {
     test: Option<Cow<'r, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster: Option<String>,
+    /// The fields of its kind, and any that the program has added.
+    #[cfg_attr(feature = "schema", schemars(with = "serde_json::Map<String, serde_json::Value>"))]
     fields: Fields<'r>,
 }
 

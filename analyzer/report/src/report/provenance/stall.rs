@@ -81,6 +81,7 @@ impl Period {
 
 /// The lines that peers only repeat during a stall, and those that they no longer reach.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Stall {
     /// What was compared, or why nothing was.
     pub summary: String,

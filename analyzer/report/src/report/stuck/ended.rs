@@ -12,6 +12,7 @@ use crate::report::style::{Ink, Pen};
 
 /// A process that had ended.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub(super) struct Ended {
     #[serde(skip)]
     pub(super) source: SourceId,

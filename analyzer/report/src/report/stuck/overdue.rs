@@ -16,6 +16,7 @@ const MAX_CHAINS: usize = 5;
 
 /// One chain of overdue waits.
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Overdue"))]
 pub(super) struct OverdueNote {
     title: String,
     /// The line at which the chain ends.
@@ -29,6 +30,7 @@ pub(super) struct OverdueNote {
 }
 
 #[derive(Clone, Debug, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "OverdueStep"))]
 struct StepNote {
     event: u32,
     text: String,

@@ -14,6 +14,7 @@ pub(super) const FILE: &str = "cause.json";
 
 /// The kind of choice that decides a flaky failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum CauseKind {
     /// The order in which tasks run.
@@ -52,6 +53,7 @@ impl CauseKind {
 
 /// The choice that decides a flaky failure. Its strings are untrusted: escape them for output.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(expecting = "an object with `kind` and `text`")]
 pub struct Cause {
     /// The kind of choice.
@@ -96,6 +98,7 @@ pub enum Precision {
 
 /// Two operations on one object, in the order of the failing run. In the passing run, `second` comes first.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Order {
     /// The earlier operation.
     pub first: Operation,
@@ -103,8 +106,9 @@ pub struct Order {
     pub second: Operation,
 }
 
-/// One of the two operations of an [`Order`].
+/// One of the two operations whose order decides.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Operation {
     /// The ID of its task in the failing run.
     pub task: u64,

@@ -10,6 +10,7 @@ use crate::judge::doubt::FixDoubt;
 use crate::judge::fix::{self, Status};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "BugState"))]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum State {
     Gone,
@@ -20,6 +21,7 @@ pub(super) enum State {
 
 /// What has become of one bug. Its texts are not escaped.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "BugResult"))]
 pub(crate) struct Line {
     number: Option<u32>,
     state: State,

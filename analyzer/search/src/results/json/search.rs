@@ -1,182 +1,309 @@
-//! The JSON report of a search. `docs/reference/json-output.md` describes it.
+//! The JSON report of a search.
 
-use std::path::Path;
+use std::borrow::Cow;
 
 use peerscope_detect::detect::detectors::joined_orders::Acquisition;
+use peerscope_explore::evidence::Count;
 use peerscope_report::report::FindingNote;
-use peerscope_report::report::twin::PASSING;
-use serde_json::{Value, json};
+use peerscope_report::report::provenance::Provenance;
+use peerscope_report::report::twin::Cause;
+use peerscope_run::target::TestId;
+use serde::Serialize;
 
-use crate::bugs;
+use super::failure::{self, FailureDto};
+use crate::bugs::{self, Group};
 use crate::judge::test::TestResult;
 use crate::results::search::bug::Bug;
 use crate::results::search::grouping;
 use crate::results::search::headline::headline;
 use crate::results::search::inversions::Inversion;
-use crate::results::search::{Found, Kept, Standing, Stopped, Summary, Test, account};
-use crate::schedules::SCHEDULE;
+use crate::results::search::{Stopped, Summary, Test, account};
 
-/// Returns the report, without the keys that all commands share.
-pub(super) fn of(summary: &Summary) -> Value {
+/// The results of a search.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "search"))]
+pub(super) struct SearchDto<'s> {
+    version: u32,
+    /// The exit status.
+    status: u8,
+    /// The first seed.
+    seed: u64,
+    /// The time without builds.
+    elapsed_ms: u64,
+    /// Whether a signal has ended the search.
+    interrupted: bool,
+    tests: Vec<TestDto<'s>>,
+    /// The tests that skipped themselves.
+    skipped: Vec<NameDto<'s>>,
+    /// What the runs could not check, in words.
+    not_checked: Vec<&'s str>,
+    /// All that the search has not checked.
+    gaps: Vec<GapDto>,
+    /// Why some tests could not be searched, such as a package that does not compile.
+    errors: &'s [String],
+    stopped: Vec<StoppedDto<'s>>,
+    /// The entries of the report, the worst first.
+    causes: Vec<BugDto<'s>>,
+    /// The other bugs, which have no entry. Their failures are in `tests`, like all others.
+    folded: Vec<BugDto<'s>>,
+    lock_order_inversions: Vec<InversionDto<'s>>,
+    not_recurred: Vec<MissedDto<'s>>,
+    /// The files of the accepted failures that did not happen.
+    gone: Vec<&'s str>,
+    /// With `--changed-since`, the number of tests that are left out of `tests`.
+    not_searched: usize,
+    /// The directory to which source lines are relative.
+    source_root: Option<Cow<'s, str>>,
+    /// The whole text report.
+    text: String,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "TestName"))]
+struct NameDto<'s> {
+    name: String,
+    /// Its Go package or Cargo target.
+    package: &'s str,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "SearchGap"))]
+struct GapDto {
+    /// `unchecked`, `lesser` or `not_asked`.
+    weight: &'static str,
+    text: String,
+}
+
+/// The runs of a test that were cut off.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Stopped"))]
+struct StoppedDto<'s> {
+    /// It is `None` for a whole package.
+    name: Option<&'s str>,
+    package: &'s str,
+    runs: u64,
+    longest_ms: u64,
+    /// The directory of the longest.
+    folder: Cow<'s, str>,
+    values: Option<&'s Provenance>,
+}
+
+/// An open bug that the search has not seen again.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "MissedBug"))]
+struct MissedDto<'s> {
+    number: u32,
+    cause: &'s str,
+    group: Option<Group>,
+    /// The runs of its tests since it was last seen.
+    runs_since: u64,
+}
+
+/// A bug that the search has found, by its clearest failure.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Bug"))]
+struct BugDto<'s> {
+    number: u32,
+    /// Only in a lab.
+    group: Option<Group>,
+    headline: String,
+    folder: Cow<'s, str>,
+    tests: Vec<NameDto<'s>>,
+    /// The bugs whose runs all have its finding too, and those that only resemble it.
+    included: Vec<BugDto<'s>>,
+}
+
+/// A test, with its runs and its failures.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "SearchedTest"))]
+struct TestDto<'s> {
+    #[serde(flatten)]
+    id: NameDto<'s>,
+    /// `passed`, `flaky`, `fails`, `undecided` or `unfinished`.
+    result: &'static str,
+    /// The runs that have finished.
+    runs: u64,
+    /// How many of those shared a process with other short Go tests.
+    batched: u64,
+    /// How many of those were lean, and not repeated in full.
+    lean: u64,
+    /// Whether it stands for Peerscope's scenarios.
+    scenario: bool,
+    /// Its runs in earlier searches of the same build.
+    earlier_runs: u64,
+    failed: u64,
+    /// The runs that were stopped.
+    set_aside: u64,
+    /// It is false if another seed has nothing to vary.
+    has_choices: bool,
+    /// Its further runs in real time.
+    plain_runs: u64,
+    plain_failed: u64,
+    /// Why it was not simulated.
+    real_time: Option<&'s str>,
+    /// Why it got few runs or none.
+    shortfall: Option<&'s str>,
+    /// The line of the `unimplemented!()` or `todo!()` because of which it is unfinished.
+    not_implemented: Option<&'s str>,
+    /// In a lab: the runs without injected delays, and those that failed the test itself.
+    without_faults: Option<Count>,
+    /// The deciding choice of its first failure that has one.
+    cause: Option<&'s Cause>,
+    failures: Vec<FailureDto<'s>>,
+    /// The failures that do not count.
+    not_counted: Vec<FailureDto<'s>>,
+    warnings: Vec<WarningDto<'s>>,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Warning"))]
+struct WarningDto<'s> {
+    detector: &'static str,
+    src: Option<&'s str>,
+    title: &'s str,
+}
+
+/// A lock order inversion across tests.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Inversion"))]
+struct InversionDto<'s> {
+    detector: &'static str,
+    title: String,
+    /// Whether it counts for the exit status.
+    counts: bool,
+    orders: Vec<OrderDto<'s>>,
+}
+
+/// The order in which one test takes two locks.
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "LockOrder"))]
+struct OrderDto<'s> {
+    #[serde(flatten)]
+    test: NameDto<'s>,
+    holds: AcquisitionDto<'s>,
+    acquires: AcquisitionDto<'s>,
+}
+
+#[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Acquisition"))]
+struct AcquisitionDto<'s> {
+    lock: &'s str,
+    src: &'s str,
+}
+
+pub(super) fn of(summary: &Summary, text: String) -> SearchDto<'_> {
     let not_skipped = summary.tests.iter().filter(|test| test.result != TestResult::Skipped);
     let listing = grouping::of(summary);
-    json!({
-        "status": summary.exit().status(),
-        "seed": summary.seed,
-        "elapsed_ms": summary.elapsed.as_millis() as u64,
-        "interrupted": summary.is_interrupted,
-        "tests": Vec::from_iter(not_skipped.map(test)),
-        "skipped": Vec::from_iter(summary.with(TestResult::Skipped).map(name_of_test)),
-        "not_checked": Vec::from_iter(summary.gaps.texts()),
-        "gaps": gaps(summary),
-        "errors": summary.errors,
-        "stopped": Vec::from_iter(summary.stopped.iter().map(stopped)),
-        "causes": Vec::from_iter(listing.entries.iter().map(cause)),
-        "folded": Vec::from_iter(listing.folded.iter().map(cause)),
-        "lock_order_inversions": Vec::from_iter(summary.inversions.iter().map(inversion)),
-        "not_recurred": Vec::from_iter(summary.missed.iter().map(missed)),
-        "gone": Vec::from_iter(summary.gone.iter().map(|(file, _)| file)),
-        "not_searched": summary.unconcerned,
-        "source_root": summary.source_root.as_ref().map(|root| root.to_string_lossy()),
-    })
+    SearchDto {
+        version: super::VERSION,
+        status: summary.exit().status(),
+        seed: summary.seed,
+        elapsed_ms: summary.elapsed.as_millis() as u64,
+        interrupted: summary.is_interrupted,
+        tests: not_skipped.map(test).collect(),
+        skipped: summary.with(TestResult::Skipped).map(|test| name(&test.id)).collect(),
+        not_checked: summary.gaps.texts().collect(),
+        gaps: gaps(summary),
+        errors: &summary.errors,
+        stopped: summary.stopped.iter().map(stopped).collect(),
+        causes: listing.entries.iter().map(cause).collect(),
+        folded: listing.folded.iter().map(cause).collect(),
+        lock_order_inversions: summary.inversions.iter().map(inversion).collect(),
+        not_recurred: summary.missed.iter().map(missed).collect(),
+        gone: summary.gone.iter().map(|(file, _)| file.as_str()).collect(),
+        not_searched: summary.unconcerned,
+        source_root: summary.source_root.as_ref().map(|root| root.to_string_lossy()),
+        text,
+    }
 }
 
-fn name_of_test(test: &Test) -> Value {
-    json!({ "name": test.id.to_string(), "package": test.id.package })
+fn name(test: &TestId) -> NameDto<'_> {
+    NameDto { name: test.to_string(), package: &test.package }
 }
 
-/// Returns all that the search has not checked, each with its weight.
-fn gaps(summary: &Summary) -> Vec<Value> {
+fn gaps(summary: &Summary) -> Vec<GapDto> {
     let account = account::of(summary);
-    account.gaps().into_iter().map(|(weight, text)| json!({ "weight": weight.name(), "text": text })).collect()
+    account.gaps().into_iter().map(|(weight, text)| GapDto { weight: weight.name(), text: text.to_owned() }).collect()
 }
 
-/// Describes the runs of a test that were cut off.
-fn stopped(stopped: &Stopped) -> Value {
-    json!({
-        "name": stopped.id.name,
-        "package": stopped.id.package,
-        "runs": stopped.runs,
-        "longest_ms": stopped.longest.took.as_millis() as u64,
-        "folder": stopped.longest.folder.to_string_lossy(),
-        "values": stopped.detailed.as_ref().and_then(|detailed| detailed.provenance()),
-    })
+fn stopped(stopped: &Stopped) -> StoppedDto<'_> {
+    StoppedDto {
+        name: stopped.id.name.as_deref(),
+        package: &stopped.id.package,
+        runs: stopped.runs,
+        longest_ms: stopped.longest.took.as_millis() as u64,
+        folder: stopped.longest.folder.to_string_lossy(),
+        values: stopped.detailed.as_ref().and_then(|detailed| detailed.provenance()),
+    }
 }
 
-/// Describes an open bug that the search has not seen again.
-fn missed(bug: &bugs::Bug) -> Value {
-    json!({ "number": bug.number, "cause": bug.cause, "group": bug.group, "runs_since": bug.runs_since })
+fn missed(bug: &bugs::Bug) -> MissedDto<'_> {
+    MissedDto { number: bug.number, cause: &bug.cause, group: bug.group, runs_since: bug.runs_since }
 }
 
-/// Describes a bug that the search has found, by its clearest failure.
-fn cause(bug: &Bug<'_>) -> Value {
+fn cause<'s>(bug: &Bug<'s>) -> BugDto<'s> {
     let (test, found) = bug.first();
-    json!({
-        "number": bug.number,
-        "group": bug.group(),
-        "headline": headline(test, &found.run),
-        "folder": found.run.folder.to_string_lossy(),
-        "tests": Vec::from_iter(bug.tests().into_iter().map(name_of_test)),
-        "included": Vec::from_iter(bug.included.iter().chain(&bug.similar).map(cause)),
-    })
+    BugDto {
+        number: bug.number,
+        group: bug.group(),
+        headline: headline(test, &found.run),
+        folder: found.run.folder.to_string_lossy(),
+        tests: bug.tests().into_iter().map(|test| name(&test.id)).collect(),
+        included: bug.included.iter().chain(&bug.similar).map(cause).collect(),
+    }
 }
 
-/// Describes a test, with its runs and its failures.
-fn test(test: &Test) -> Value {
+fn test(test: &Test) -> TestDto<'_> {
     let mut counted = Vec::new();
-    let mut not_counted = Vec::from_iter(test.excused.iter().map(failed_run));
+    let mut not_counted = Vec::from_iter(test.excused.iter().map(failure::of_run));
     // The failures of an undecided test, which fails only under Peerscope, do not count.
     if test.result.is_failure() {
-        counted.extend(test.failures.iter().map(failure));
+        counted.extend(test.failures.iter().map(failure::of));
     } else {
-        not_counted.extend(test.failures.iter().map(failure));
+        not_counted.extend(test.failures.iter().map(failure::of));
     }
-    json!({
-        "name": test.id.to_string(),
-        "package": test.id.package,
-        "result": test.result.name(),
-        "runs": test.runs,
-        "batched": test.batched,
-        "lean": test.lean,
-        "scenario": test.is_scenario,
-        "earlier_runs": test.earlier.runs,
-        "failed": test.failed,
-        "set_aside": test.set_aside,
-        "has_choices": test.has_choices,
-        "plain_runs": test.plain_runs.runs,
-        "plain_failed": test.plain_runs.failed,
-        "real_time": test.real_time,
-        "shortfall": test.shortfall,
-        "not_implemented": test.stub,
-        "without_faults": test.is_lab.then_some(test.sightings.unfaulted),
-        "cause": test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
-        "failures": counted,
-        "not_counted": not_counted,
-        "warnings": Vec::from_iter(test.warnings.iter().map(warning)),
-    })
+    TestDto {
+        id: name(&test.id),
+        result: test.result.name(),
+        runs: test.runs,
+        batched: test.batched,
+        lean: test.lean,
+        scenario: test.is_scenario,
+        earlier_runs: test.earlier.runs,
+        failed: test.failed,
+        set_aside: test.set_aside,
+        has_choices: test.has_choices,
+        plain_runs: test.plain_runs.runs,
+        plain_failed: test.plain_runs.failed,
+        real_time: test.real_time.as_deref(),
+        shortfall: test.shortfall.as_deref(),
+        not_implemented: test.stub.as_deref(),
+        without_faults: test.is_lab.then_some(test.sightings.unfaulted),
+        cause: test.failures.iter().find_map(|found| found.run.verdict.deciding.as_ref()),
+        failures: counted,
+        not_counted,
+        warnings: test.warnings.iter().map(warning).collect(),
+    }
 }
 
-fn warning(finding: &FindingNote) -> Value {
-    json!({ "detector": finding.detector, "src": finding.src(), "title": finding.title })
+fn warning(finding: &FindingNote) -> WarningDto<'_> {
+    WarningDto { detector: finding.detector, src: finding.src(), title: &finding.title }
 }
 
-/// Describes a lock order inversion across tests.
-fn inversion(inversion: &Inversion) -> Value {
-    let acquisition = |it: &Acquisition| json!({ "lock": it.lock, "src": it.src });
-    let orders = inversion.orders.iter().map(|order| {
-        json!({
-            "name": order.test.to_string(),
-            "package": order.test.package,
-            "holds": acquisition(&order.held),
-            "acquires": acquisition(&order.wanted),
-        })
+fn inversion(inversion: &Inversion) -> InversionDto<'_> {
+    let orders = inversion.orders.iter().map(|order| OrderDto {
+        test: name(&order.test),
+        holds: acquisition(&order.held),
+        acquires: acquisition(&order.wanted),
     });
-    json!({
-        "detector": Inversion::DETECTOR,
-        "title": inversion.title(),
-        "counts": inversion.counts,
-        "orders": Vec::from_iter(orders),
-    })
+    InversionDto {
+        detector: Inversion::DETECTOR,
+        title: inversion.title(),
+        counts: inversion.counts,
+        orders: orders.collect(),
+    }
 }
 
-/// Describes a failure: its run, how to save it, and whether it is known.
-fn failure(found: &Found) -> Value {
-    let mut all = failed_run(&found.run);
-    all["saved"] = found.saved.to_text().into();
-    all["assertions_passed"] = found.results.assertions_passed().into();
-    all["values"] = json!(found.results.provenance());
-    all["known"] = match found.standing {
-        Standing::New => Value::Null,
-        Standing::Old(_) => "old".into(),
-        Standing::Accepted(_) => "accepted".into(),
-    };
-    all
-}
-
-/// Describes a failed run, whether its failure counts or not.
-fn failed_run(Kept { verdict, folder, may_be_misread, .. }: &Kept) -> Value {
-    // A failure that our delays may have caused is excused, and has its cause in another field.
-    let cause = verdict.root_cause().or(verdict.provocation.excused_cause.as_ref());
-    let (detector, src) = cause.map(|cause| cause.finding()).unwrap_or_default();
-    json!({
-        "may_be_misread": may_be_misread,
-        "detector": detector,
-        "src": src,
-        "title": verdict.message(),
-        "delays": verdict.provocation.delays,
-        "replay": verdict.replay,
-        "folder": folder.to_string_lossy(),
-        "schedule": schedule_in(folder),
-        "passing_schedule": schedule_in(&folder.join(PASSING)),
-        "outline": verdict.provocation.outline,
-        "unexamined": verdict.is_unexamined(),
-        "cause": verdict.deciding,
-        "experiment": verdict.support,
-    })
-}
-
-/// Returns the path of the schedule of the run in `folder`, if it has one.
-fn schedule_in(folder: &Path) -> Option<String> {
-    let file = folder.join(SCHEDULE);
-    if file.is_file() { Some(file.to_string_lossy().into_owned()) } else { None }
+fn acquisition(acquisition: &Acquisition) -> AcquisitionDto<'_> {
+    AcquisitionDto { lock: &acquisition.lock, src: &acquisition.src }
 }

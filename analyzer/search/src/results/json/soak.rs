@@ -13,53 +13,74 @@ use crate::schedules::SCHEDULE;
 use crate::soak::journal::Record;
 use crate::soak::layout;
 
+/// The results of a soak.
 #[derive(Serialize)]
-struct Dto<'c> {
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "soak"))]
+pub(super) struct SoakDto<'c> {
     runs: usize,
     failed: usize,
+    /// How many runs wrote a trace.
     recorded: usize,
+    /// Whether a signal ended the soak.
     interrupted: bool,
     folder: String,
+    /// The one with the most runs comes first.
     causes: Vec<CauseDto<'c>>,
     failure_rate: Option<Rate>,
+    /// The passing runs whose traces are kept.
     kept_passing: Vec<usize>,
+    /// The runs with files that were not checked.
     unchecked: Vec<usize>,
     unrecorded: Vec<UnrecordedDto<'c>>,
+    /// With `--simulate`: the total virtual time.
     #[serde(skip_serializing_if = "Option::is_none")]
     simulated_ms: Option<u64>,
+    /// The runs whose replay gave the same events.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     verified: Vec<usize>,
+    /// Only with `--provoke`.
     #[serde(skip_serializing_if = "Option::is_none")]
     provoked: Option<ProvokedDto<'c>>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Provoked"))]
 struct ProvokedDto<'c> {
     preemptions: usize,
     delays: usize,
+    /// The runs that fail only with delays.
     excused: Vec<usize>,
+    /// The same runs, grouped.
     only_with_delays: Vec<ExcusedDto<'c>>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Excused"))]
 struct ExcusedDto<'c> {
     title: Option<&'c str>,
+    /// Why it does not count.
     why: Option<&'c str>,
     delays: &'c [String],
     runs: Vec<usize>,
     replay: Option<&'c Replay>,
 }
 
+/// The run of a cause with the fewest preemptions and delays.
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "Simplest"))]
 struct SimplestDto<'c> {
     run: usize,
     delay_count: usize,
+    /// The first five, in words.
     delays: &'c [String],
+    /// The path of its schedule.
     schedule: Option<String>,
+    /// In real time: the failures, and the runs, with that schedule.
     reproduced: Option<(usize, usize)>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "UnrecordedTests"))]
 struct UnrecordedDto<'c> {
     #[serde(flatten)]
     tests: &'c Unrecorded,
@@ -67,6 +88,7 @@ struct UnrecordedDto<'c> {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "SoakCause"))]
 struct CauseDto<'c> {
     detector: Option<&'c str>,
     src: Option<&'c str>,
@@ -79,6 +101,7 @@ struct CauseDto<'c> {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(rename = "SoakRun"))]
 struct RunDto<'c> {
     run: usize,
     end: &'c str,
@@ -88,7 +111,7 @@ struct RunDto<'c> {
 
 /// Writes the whole report.
 pub(super) fn write(summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let dto = Dto {
+    let dto = SoakDto {
         runs: summary.records.len(),
         failed: summary.failed(),
         recorded: summary.numbers(|record| record.recorded).len(),

@@ -1,5 +1,5 @@
 // The calm schedule, in which a goroutine runs until it blocks, as on an idle machine with one processor. A reserved
-// range of seeds selects it; see docs/reference/verdicts.md.
+// range of seeds selects it.
 
 package runtime
 
