@@ -53,7 +53,14 @@ impl Versions {
         let here = working_directory()?;
         let no_git = |why| Error::Other(format!("{why}; without a git repository, {without_git}"));
         let root = repository(&here).map_err(no_git)?;
-        let commit = commit_of(&root, revision, option)?;
+        let commit = match commit_of(&root, revision, option) {
+            // HEAD is also the default, so the user may not have given `option`. It is invalid only before the first commit.
+            Err(_) if revision == "HEAD" => {
+                let remedy = format!("commit the old version, or {without_git}");
+                return Err(Error::Other(format!("this git branch has no commit yet; {remedy}")));
+            }
+            commit => commit?,
+        };
         let mut versions = Versions::new(here, root, [revision.into(), WORKING_TREE.into()]);
         versions.add_changes(Path::new(""), &commit)?;
         Ok(versions)

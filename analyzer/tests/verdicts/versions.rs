@@ -45,6 +45,14 @@ fn a_failure_is_old_only_if_the_old_version_fails_as_easily() {
 }
 
 #[test]
+fn confirm_asks_for_a_first_commit() {
+    let project = Project::new(folder("versions/go"));
+    project.expect("peerscope confirm --against nothing -- $TESTS", 2, "invalid --against `nothing`");
+    let expected = "has no commit yet; commit the old version, or give the change as --patch FILE\nnot --against";
+    project.expect("rm -rf .git && git init -q && peerscope confirm -- $TESTS", 2, expected);
+}
+
+#[test]
 #[ignore = "needs Go"]
 fn the_old_version_has_no_new_data_even_by_an_absolute_path() {
     let project = Project::new(folder("versions/go"));
