@@ -52,7 +52,7 @@ func raftConstructor(p *Package) (found *labFunc) {
 		}
 	}
 	if found == nil {
-		unrecognizedRaft(p, p.Types.Scope().Lookup("Raft"), "no function creates it from its peers and a Persister", labRemedy)
+		unrecognizedRaft(p, p.Types.Scope().Lookup("Raft"), "no function outside the tests creates it from its peers and a Persister", labRemedy)
 	}
 	return found
 }

@@ -157,7 +157,9 @@ func instrumentNode(p *Package) {
 		unrecognizedRaft(p, declared, "found no "+strings.Join(missing, ", "),
 			"run `peerscope test --print-mapping`, and name what is missing under [go] in peerscope.toml")
 	case m.constructors() == nil:
-		unrecognizedRaft(p, declared, "no function creates it", fmt.Sprintf("assign `&%s{...}` or `new(%[1]s)` to a variable", declared.Name()))
+		// A test's own function cannot serve: the accessors go into the constructor's file, and the program needs them too.
+		unrecognizedRaft(p, declared, "found no constructor outside the test files",
+			fmt.Sprintf("create it in a function of the program that ends with `return &%s{...}`", declared.Name()))
 	default:
 		m.instrumentNode()
 	}

@@ -113,6 +113,26 @@ func TestRaftThatIsOutOfReach(t *testing.T) {
 	}
 }
 
+func TestRaftThatOnlyATestCreates(t *testing.T) {
+	f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
+		"go.mod": "module m\ngo 1.22\n",
+		"m.go": `package m
+import "sync"
+const (Follower = iota; Candidate; Leader)
+type Raft struct {
+	mu sync.Mutex
+	id, state, currentTerm, votedFor int
+	peers []int
+}
+func (r *Raft) win() { r.mu.Lock(); r.state = Leader; r.mu.Unlock() }`,
+		"m_test.go": `package m
+import "testing"
+func TestWin(t *testing.T) { r := &Raft{peers: []int{0}}; r.win() }`,
+	}))
+	_, events := f.trace("test", ".")
+	expectGaps(t, events, "found no constructor outside the test files; create it in a function of the program")
+}
+
 func TestProgramIsAPeerIfItsMembersAreAddresses(t *testing.T) {
 	f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
 		"go.mod": "module m\ngo 1.22\n",
@@ -140,4 +160,44 @@ func main() { n := New(2, []string{"a:1", "b:1"}); n.campaign(); n.win() }`,
 	expectEvents(t, events, 1, traceEvent{"context": "//2", "kind": "peer.start"})
 	expectEvents(t, events, 1, traceEvent{"context": "//2", "kind": "role", "role": "leader"})
 	expectEvents(t, events, 0, traceEvent{"kind": "vote"})
+}
+
+func TestPeerWithoutGoroutinesStartsBeforeItsFirstElection(t *testing.T) {
+	for _, nextTerm := range []string{"n.term++", "n.term += 1", "next := n.term + 1; n.term = next"} {
+		f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
+			"go.mod": "module m\ngo 1.22\n",
+			"m.go": `package main
+import "sync"
+type Node struct {
+	mu sync.Mutex
+	id, term, votedFor int
+	role string
+	peers []int
+}
+func New(id int) *Node { return &Node{id: id, peers: []int{0, 1, 2}, role: "follower", votedFor: -1} }
+func (n *Node) RequestVote(term, from int) { n.mu.Lock(); n.term, n.votedFor = term, from; n.mu.Unlock() }
+func (n *Node) restore(term, vote int) { n.term, n.votedFor = term, vote }
+func (n *Node) win() { n.mu.Lock(); n.role = "leader"; n.mu.Unlock() }
+func (n *Node) campaign() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	` + nextTerm + `
+	n.role = "candidate"
+	n.votedFor = n.id
+}
+func main() {
+	candidate, voter, restored := New(1), New(0), New(2)
+	candidate.campaign()
+	voter.RequestVote(1, 1)
+	restored.restore(1, 1)
+	restored.campaign()
+}`,
+		}))
+		_, events := f.trace("run", ".")
+		expectEvents(t, events, 0, traceEvent{"context": "//1", "restored": "true"})
+		expectEvents(t, events, 0, traceEvent{"context": "//0", "restored": "true"})
+		expectEvents(t, events, 1, traceEvent{"context": "//0", "kind": "vote", "for": "1"})
+		expectEvents(t, events, 1, traceEvent{"context": "//2", "kind": "vote", "for": "1", "restored": "true"})
+		expectEvents(t, events, 1, traceEvent{"context": "//2", "kind": "vote", "for": "2"})
+	}
 }
