@@ -1,7 +1,7 @@
 //! Simulates Rust programs: builds a Cargo command with the scheduler of `analyzer/run/rust/scheduler`, and runs its binaries.
 //!
-//! Each test gets a process of its own, so it runs alone as it does in its suite, and a hang or a refusal affects no
-//! other. `analyzer/run/design/rust-simulator.md` explains the design.
+//! Tests share a process if they do under the user's command. A test of a lab, or one with nodes, gets its own.
+//! `analyzer/run/design/rust-simulator.md` explains the design.
 
 mod build_directory;
 pub mod command;

@@ -1,7 +1,8 @@
 //! Keeps a list of the edits that a crate was compiled without, so that it is still known when Cargo reuses that build.
 //!
 //! The list is a file `NAME-HASH.gaps` beside the crate's outputs, unless it is empty. It includes the lists of the crate's
-//! dependencies. Each line has the name of an edit, a tab, and a detail. `runner/cargo/gaps.rs` reads the list of a binary.
+//! dependencies. Each line has the name of an edit, a tab, and a detail.
+//! `analyzer/run/rust/cargo/gaps.rs` reads the list of a binary.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! Saves how a member of the workspace was compiled, so that the command can compile an edited copy of it without Cargo.
 //!
-//! The *recipe* is a file `NAME-HASH.recipe` beside the crate's outputs. `runner/cargo/probe/recipe.rs` reads it.
+//! The *recipe* is a file `NAME-HASH.recipe` beside the crate's outputs. `analyzer/run/rust/cargo/probe/recipe.rs` reads it.
 
 use std::{env, fs, io};
 
