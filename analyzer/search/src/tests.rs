@@ -288,6 +288,7 @@ fn a_calm_run_is_the_twin_of_a_test_that_fails_with_every_seed() {
 fn a_test_that_usually_fails_is_explained_by_the_order_that_passes() {
     search(&[FakeTest::new("A", |now| (!now.preempted.contains(&7)).then_some(10))], |tests, _| {
         assert!(deciding(tests[0]).text.starts_with("can fail by itself, but passes if"));
+        assert!(deciding(tests[0]).remedy.starts_with("Make that task wait"));
         assert_eq!(deciding(tests[0]).src.as_deref(), Some("a.go:7"));
     });
 }

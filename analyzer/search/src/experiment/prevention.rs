@@ -24,7 +24,13 @@ pub(super) fn explain(attempts: &mut Attempts<'_>, best: &mut Trial) -> Result<O
     let [trace] = &twin.outcome.traces[..] else { return Ok(None) };
     let sources = attempts.sources();
     let deciding = Deciding { trace, fired: &twin.fired, limit: None, needs_clock: false, effects, sources: &sources };
-    Ok(deciding.cause_of_pass())
+    let Some(mut cause) = deciding.cause_of_pass() else { return Ok(None) };
+    // A choice with a remedy takes the headline, and this one says less than a bug that a detector has proved.
+    let is_proved = best.cause().is_some_and(|failure| !failure.is_assertion());
+    if is_proved && cause.order.is_none() {
+        cause.remedy.clear();
+    }
+    Ok(Some(cause))
 }
 
 /// Returns a few preemptions with which the test always passes, and without which it always fails. Returns `None` if the

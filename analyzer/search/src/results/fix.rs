@@ -222,7 +222,10 @@ impl Answer {
 
         let time = |ms: f64| duration::format((ms * 1e6).round() as u64);
         match (old_ms, new_ms) {
-            (None, Some(new)) => Some(format!("narrowed: it needed no pause, and now needs a pause of {}", time(new))),
+            (None, Some(new)) => {
+                let remedy = "synchronize the tasks instead of relying on time";
+                Some(format!("narrowed: it needed no pause, and now needs a pause of {}; {remedy}", time(new)))
+            }
             (Some(old), Some(new)) => Some(format!("margin: {} before, and {} now", time(old), time(new))),
             // The failure is gone with all pauses that were tried. That is news only if those are longer than the old margin.
             (Some(old), None) if known.is_gone() && old < longest_tried_ms => {

@@ -93,6 +93,8 @@ pub struct Test {
     pub(crate) blame: Option<Blame>,
     /// Whether something keeps it from being searched, so that more time would not help.
     pub(crate) has_obstacle: bool,
+    /// Whether the search ended before it could settle one of its runs, such as one that may hang.
+    pub(crate) has_open_question: bool,
     pub(crate) is_lab: bool,
     /// Whether it runs scenarios, on a lab or on nodes.
     pub(crate) is_scenario: bool,

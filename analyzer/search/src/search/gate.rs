@@ -187,7 +187,7 @@ fn describe(obstacle: Obstacle) -> String {
         Obstacle::TooFewRuns(runs) => {
             format!("too few runs could be compared ({runs}); raise --for, and -n if you gave it")
         }
-        Obstacle::NotRun(why) => why,
+        Obstacle::NotRun(why) => format!("{why}; if the failure is old, use --accept"),
         Obstacle::Borrowed(file) => {
             format!(
                 "it does with the working tree's {file}, whose old version cannot be restored; if the failure is old, use --accept"

@@ -97,9 +97,18 @@ fn only_under_peerscope_needs_a_plain_run_that_passed() {
     let (status, text) = status_and_text(&searched(std::slice::from_ref(&busy), u64::MAX));
     assert_eq!(status, 2, "{text}");
     assert!(text.contains("fails in simulation: A") && !text.contains("--accept"), "{text}");
+    assert!(text.contains("To get a verdict, search this test alone"), "{text}");
 
     let quick_in_real_time = FakeTest { real_cost: Some(TIME / 1000), ..busy };
     assert_eq!(status_and_text(&searched(&[quick_in_real_time], u64::MAX)).0, 1);
+}
+
+#[test]
+fn undecided_tests_share_one_remedy() {
+    let tests = ["A", "B"].map(|name| FakeTest::new(name, |now| now.seed.map(|_| 10)));
+    let (_, text) = status_and_text(&searched(&tests, 5));
+    assert_eq!(text.matches("fails only under Peerscope").count(), 2, "{text}");
+    assert_eq!(text.matches("--accept").count(), 1, "{text}");
 }
 
 #[test]

@@ -44,8 +44,18 @@ pub(super) fn text(doubt: FixDoubt<'_>, advice: &str) -> String {
     }
 }
 
+/// Says what the user can do about a `doubt`, where its [`text`] leaves that open.
+pub(crate) fn next_steps(doubt: FixDoubt<'_>, may_be_data_race: bool) -> Vec<&'static str> {
+    match doubt {
+        OldVersionPasses { runs: 1.. } => what_would_show_it(may_be_data_race),
+        StillInProgram => vec!["undo the change to the test, and fix the program"],
+        OldTestsUnchecked => vec!["restore the check that failed; the new tests pass with the old program too"],
+        _ => Vec::new(),
+    }
+}
+
 /// Says what would show a bug that the old version's tests have not shown.
-pub(crate) fn what_would_show_it(may_be_data_race: bool) -> Vec<&'static str> {
+fn what_would_show_it(may_be_data_race: bool) -> Vec<&'static str> {
     let mut ways = vec![
         "add a test that fails without your change",
         "if the failure is rare, run `peerscope search` on the old code until it fails; `confirm` starts from that",

@@ -117,6 +117,7 @@ impl Summary {
             is_concurrent: test.is_concurrent,
             blame: verdict.blame,
             has_obstacle: test.obstacle.is_some(),
+            has_open_question: verdict.question.is_some(),
             is_lab: test.is_lab(),
             is_scenario: test.is_scenario(),
             real_time: test.real_time.clone(),

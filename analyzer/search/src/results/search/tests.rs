@@ -127,6 +127,7 @@ fn only_a_neighbor_that_writes_files_can_excuse_a_first_run() {
         target.mishap = Some((1, Mishap::Fails));
         let (status, text) = search(&target, Duration::from_secs(2));
         assert!(status == expected && text.contains(line), "{text}");
+        assert_eq!(text.contains("\n  fix: Give each test its own files.\n"), writes, "{text}");
     }
 }
 
@@ -144,6 +145,7 @@ fn a_run_that_still_hangs_at_the_end_is_no_pass() {
     target.mishap = Some((15, Mishap::Hangs));
     let (status, text) = search(&target, Duration::from_secs(12));
     assert!(status == 2 && text.contains("unfinished: TestA: a run may hang"), "{text}");
+    assert_eq!(text.matches("--for").count(), 1, "{text}");
 }
 
 #[test]

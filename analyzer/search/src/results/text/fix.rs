@@ -6,7 +6,6 @@ use peerscope_report::report::escape::{Escaped, clip, quoted};
 use peerscope_report::report::{Style, twin};
 
 use crate::Provocation;
-use crate::judge::doubt::FixDoubt;
 use crate::judge::fix::FixVerdict;
 use crate::results::fix::{Answer, Headline, NewFailure, lines, reasons, title};
 use crate::results::limits::{MAX_MESSAGE, MAX_REASON};
@@ -50,7 +49,6 @@ pub(crate) fn write_evidence(answer: &Answer, out: &mut dyn Write) -> io::Result
     for line in lines::of(answer) {
         writeln!(out, "  {}", Escaped(clip(&line.to_string(), MAX_MESSAGE)))?;
     }
-    let verdict = answer.verdict();
     write_searches(answer, out)?;
     if let Some(margins) = answer.margins() {
         writeln!(out, "  {margins}")?;
@@ -59,10 +57,9 @@ pub(crate) fn write_evidence(answer: &Answer, out: &mut dyn Write) -> io::Result
         write_fact(&fact, out)?;
     }
 
-    let has_old_version_passed = matches!(verdict, FixVerdict::NotShown(FixDoubt::OldVersionPasses { runs: 1.. }));
-    if has_old_version_passed {
-        for way in reasons::what_would_show_it(answer.may_be_data_race) {
-            writeln!(out, "  next: {way}")?;
+    if let FixVerdict::NotShown(doubt) = answer.verdict() {
+        for step in reasons::next_steps(doubt, answer.may_be_data_race) {
+            writeln!(out, "  next: {step}")?;
         }
     }
 

@@ -131,6 +131,11 @@ fn write_unfinished(summary: &Summary, names: Names<'_>, out: &mut dyn Write) ->
         lines.push(format!("{}: {}", names.of(&test.id), shortfall(test)));
     }
     write_list("unfinished", &lines, out)?;
+    // If a test has had few runs, the end of the report already says how long the next search must be.
+    let lacks_remedy = |test: &Test| test.has_open_question && !needs_more_time(test);
+    if summary.unfinished().any(lacks_remedy) {
+        writeln!(out, "  To get a verdict, search such a test alone, with a longer --for.")?;
+    }
     if share_one_line {
         writeln!(out, "unfinished: {waiting} tests: the time was over before their turn (see --format json)")?;
     }

@@ -15,14 +15,23 @@ use crate::results::search::headline::{headline, plural, title};
 use crate::results::search::{Found, Kept, Standing, Summary};
 use crate::results::text::names::Names;
 
-/// The doubts about a failure that have a label of their own, in the order of the report.
-static LABELS: [(Doubt, &str); 6] = [
-    (Doubt::Shuffled, SHUFFLED),
-    (Doubt::OneThread, "fails only with reordered tasks"),
-    (Doubt::KilledPeer, "fails by a race in the course's tester"),
-    (Doubt::Leftovers, "fails only with the files of an earlier run"),
-    (Doubt::Neighbors, "failed beside another test that writes files, and passes alone"),
-    (Doubt::Tmpdir, "fails only with a TMPDIR of its own"),
+/// The doubts about a failure that have a label of their own, in the order of the report. Each has its remedy, unless
+/// there is nothing to fix.
+static LABELS: [(Doubt, &str, Option<&str>); 6] = [
+    (Doubt::Shuffled, SHUFFLED, Some("Restore what a test changes when it ends.")),
+    (Doubt::OneThread, "fails only with reordered tasks", Some("Await a task before you rely on its work.")),
+    (Doubt::KilledPeer, "fails by a race in the course's tester", None),
+    (
+        Doubt::Leftovers,
+        "fails only with the files of an earlier run",
+        Some("Use a new temporary directory in each run."),
+    ),
+    (
+        Doubt::Neighbors,
+        "failed beside another test that writes files, and passes alone",
+        Some("Give each test its own files."),
+    ),
+    (Doubt::Tmpdir, "fails only with a TMPDIR of its own", None),
 ];
 const SHUFFLED: &str = "fails only when shuffled";
 /// The label for all other doubts.
@@ -39,8 +48,9 @@ pub(super) fn write_endless(summary: &Summary, names: Names<'_>, style: Style, o
     Ok(())
 }
 
-/// Writes the first new failure of each test that has failed only in our runs.
+/// Writes the first new failure of each test that has failed only in our runs. A remedy follows the first test that needs it.
 pub(super) fn write_undecided(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
+    let mut written_remedies = BTreeSet::new();
     for test in summary.with(TestResult::Undecided) {
         let first_new = test.failures.iter().find(|found| found.standing == Standing::New);
         let Some(Found { run, .. }) = first_new else { continue };
@@ -48,11 +58,13 @@ pub(super) fn write_undecided(summary: &Summary, names: Names<'_>, out: &mut dyn
         let label = if is_blamed_on_us { "fails only under Peerscope" } else { "fails in simulation" };
         writeln!(out, "{label}: {}: {}", names.of(&test.id), title(run))?;
         writeln!(out, "  {}", headline(test, run))?;
-        if is_blamed_on_us {
-            writeln!(
-                out,
-                "  This may be a rare bug. If the test depends on a real machine instead, add --accept once."
-            )?;
+        let remedy = if is_blamed_on_us {
+            "This may be a rare bug. If the test depends on a real machine instead, add --accept once."
+        } else {
+            "To get a verdict, search this test alone, with a longer --for."
+        };
+        if written_remedies.insert(remedy) {
+            writeln!(out, "  {remedy}")?;
         }
         if let Some(replay) = &run.verdict.replay {
             replay.write(out, "  ")?;
@@ -82,15 +94,21 @@ pub(super) fn write_known(summary: &Summary, names: Names<'_>, out: &mut dyn Wri
 
 /// Lists the failures that do not count, by their reason, and then the warnings of the detectors.
 pub(super) fn write_doubts(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
-    for (_, label) in &LABELS {
-        write_excused(summary, label, names, out)?;
+    for (_, label, remedy) in &LABELS {
+        write_excused(summary, label, *remedy, names, out)?;
     }
-    write_excused(summary, WITH_DELAYS, names, out)?;
+    write_excused(summary, WITH_DELAYS, None, names, out)?;
     write_warnings(summary, names, out)
 }
 
-/// Lists the tests that have a failure with this `label`, and none that counts.
-fn write_excused(summary: &Summary, label: &str, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
+/// Lists the tests that have a failure with this `label`, and none that counts. One `remedy` follows them all.
+fn write_excused(
+    summary: &Summary,
+    label: &str,
+    remedy: Option<&str>,
+    names: Names<'_>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     let mut lines = Vec::new();
     let mut of_course = 0;
     for test in summary.tests.iter().filter(|test| test.failures.is_empty()) {
@@ -108,7 +126,11 @@ fn write_excused(summary: &Summary, label: &str, names: Names<'_>, out: &mut dyn
         let tests = plural(of_course, "test");
         writeln!(out, "not counted: delayed runs of {tests}, because the course's tester assumes that peers are fast")?;
     }
-    write_list(label, &lines, out)
+    write_list(label, &lines, out)?;
+    match remedy {
+        Some(remedy) if !lines.is_empty() => writeln!(out, "  fix: {remedy}"),
+        _ => Ok(()),
+    }
 }
 
 /// Returns the words for the reason why the failure of `run` does not count.
@@ -119,7 +141,7 @@ fn label_of(run: &Kept) -> &'static str {
         return SHUFFLED;
     }
     let doubt = run.verdict.provocation.doubt_kind.as_ref();
-    LABELS.iter().find(|(labeled, _)| Some(labeled) == doubt).map_or(WITH_DELAYS, |(_, label)| label)
+    LABELS.iter().find(|(labeled, ..)| Some(labeled) == doubt).map_or(WITH_DELAYS, |(_, label, _)| label)
 }
 
 /// Describes a failure that does not count by its deciding choice, or else by its message and its replay.
@@ -151,5 +173,9 @@ fn write_warnings(summary: &Summary, names: Names<'_>, out: &mut dyn Write) -> i
             }
         }
     }
-    write_list("warning", &lines, out)
+    if lines.is_empty() {
+        return Ok(());
+    }
+    write_list("warning", &lines, out)?;
+    writeln!(out, "  `peerscope explain NAME` describes a warning, and --deny NAME makes it a failure.")
 }
