@@ -6,7 +6,9 @@ package main
 import (
 	"fmt"
 	"go/ast"
+	"go/token"
 	"go/types"
+	"regexp"
 	"strings"
 )
 
@@ -24,6 +26,7 @@ func (m *stateMapping) instrumentNode() {
 			continue
 		}
 		m.instrumentMethod(fn)
+		m.markCampaigns(fn)
 		m.instrumentBody(fn)
 		m.instrumentStoreCalls(fn)
 		m.instrumentMessages(fn)
@@ -132,7 +135,42 @@ func (m *stateMapping) instrumentMethod(fn *labFunc) {
 			verify = fmt.Sprintf("Handles(%s, %s, %q).", fn.site(), v.Name(), sender)
 		}
 	}
-	fn.prepend("defer _ps.EnterNode(%s).%s%s", recv.Name(), verify, leave)
+	// A request for a vote need not have the fields by which senderField knows it.
+	acts := ""
+	if verify == "" && voteHandler.MatchString(fn.Name.Name) {
+		acts = "; _ps.NodeActs()"
+	}
+	fn.prepend("defer _ps.EnterNode(%s).%s%s%s", recv.Name(), verify, leave, acts)
+}
+
+var voteHandler = regexp.MustCompile(`(?i)^(handle|on|process)?(requestvote|voterequest|vote)(rpc|handler)?$`)
+
+// markCampaigns finds the statements that compute the next term. Code that restores a term does not add to it.
+func (m *stateMapping) markCampaigns(fn *labFunc) {
+	eachNode(fn.Body, func(node ast.Node, in ast.Stmt) {
+		if operand := increased(node); operand != nil && m.overlaps(operand, m.keys["term"], false) {
+			fn.file.Insert(in.Pos(), "_ps.NodeActs();")
+		}
+	})
+}
+
+// increased returns the x of `x++`, `x += n` or `x + n`, or nil for any other node.
+func increased(node ast.Node) ast.Expr {
+	switch n := node.(type) {
+	case *ast.IncDecStmt:
+		if n.Tok == token.INC {
+			return n.X
+		}
+	case *ast.AssignStmt:
+		if n.Tok == token.ADD_ASSIGN {
+			return n.Lhs[0]
+		}
+	case *ast.BinaryExpr:
+		if n.Op == token.ADD {
+			return n.X
+		}
+	}
+	return nil
 }
 
 // markInterference finds where a test sets the state or makes up a request, which may break Raft's rules on purpose.

@@ -72,6 +72,15 @@ func BuiltNode() {
 	}
 }
 
+// NodeActs precedes a step of an election. A Raft that starts only during that step would take the half-written
+// term and vote for restored ones.
+func NodeActs() {
+	g := Current()
+	if p := labPeerOf(g); p != nil && p.node != nil && p.node.isBuilt {
+		p.startNode(g)
+	}
+}
+
 // startNode starts the incarnation when the Raft first acts: it starts a goroutine, handles a request or campaigns.
 // Until then, the program may still be naming it or restoring its state.
 func (p *labPeer) startNode(g *G) {
