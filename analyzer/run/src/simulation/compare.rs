@@ -10,6 +10,7 @@ use peerscope_detect::facts::Facts;
 use peerscope_format::value::{FromValue, Id, ValueRef};
 use peerscope_format::vocabulary::Kind;
 use peerscope_report::plumbing::is_recorder_field;
+use peerscope_report::report::escape::clip;
 use peerscope_report::words;
 use peerscope_trace::model::{Event, Trace};
 use peerscope_trace::read;
@@ -23,8 +24,11 @@ use crate::processes::{Process, process_of};
 pub(crate) const PRINTED_TOPIC: &str = "printed";
 
 /// The fields with the number of a task or object, which depends on the tests that ran before.
-const IDS: [&str; 13] =
-    ["child", "lock", "chan", "cond", "group", "once", "timer", "rpc", "msg", "select", "op", "client", "var"];
+const IDS: [&str; 14] =
+    ["child", "lock", "chan", "cond", "group", "once", "timer", "rpc", "msg", "select", "op", "client", "var", "span"];
+
+/// The most characters that a message quotes of the fields of one event.
+const MAX_FIELDS: usize = 200;
 
 /// Rust's simulator gives each event its own nanosecond, so a note that only one run has shifts the events after it.
 const TOLERANCE_NS: u64 = 100;
@@ -90,10 +94,15 @@ fn between(first: &Trace, second: &Trace, test: Option<&str>, sameness: Sameness
         match (&one, &other) {
             (Some(one), Some(other)) if one.key == other.key && one.at_ns.abs_diff(other.at_ns) <= tolerance_ns => {}
             // The two times would often look the same when rounded.
-            (Some(one), Some(other)) if one.key == other.key && sameness == Sameness::AfterEdit => {
+            (Some(one), Some(other)) if one.key == other.key => {
                 let shift = duration::format(one.at_ns.abs_diff(other.at_ns));
                 let direction = if other.at_ns > one.at_ns { "later" } else { "earlier" };
                 return Some(format!("the replay {}, {shift} {direction} than the first run", other.words()));
+            }
+            // The words for an event leave out some of its fields.
+            (Some(one), Some(other)) if one.summary() == other.summary() => {
+                let (ones, others) = (one.fields_unlike(other), other.fields_unlike(one));
+                return Some(format!("the first run {} with {ones}, but the replay has it with {others}", one.words()));
             }
             // A test that never ends is stopped later if it starts earlier.
             (None, _) if other.is_none() || test.is_some() && !has_ended(second, test) => return None,
@@ -123,10 +132,30 @@ pub(super) struct Step<'t> {
 
 impl Step<'_> {
     pub(super) fn words(&self) -> String {
+        format!("has {} (#{}, after {})", self.summary(), self.event.id().0, duration::format(self.at_ns))
+    }
+
+    /// Who does what, and at which line.
+    fn summary(&self) -> String {
         let (trace, id) = (self.event.trace(), self.event.id());
         let (author, text) = (words::names::author(trace, id), words::event_text(&Facts::new(trace, &[]), id));
         let src = self.event.src().map(|src| format!(" at {src}")).unwrap_or_default();
-        format!("has \"{author}: {text}\"{src} (#{}, after {})", id.0, duration::format(self.at_ns))
+        format!("\"{author}: {text}\"{src}")
+    }
+
+    /// Its fields as `name=value`, without those that `other` has too.
+    fn fields_unlike(&self, other: &Step<'_>) -> String {
+        let of_other = other.fields();
+        let mut own = self.fields();
+        own.retain(|field| !of_other.contains(field));
+        if own.is_empty() { "no field of its own".into() } else { clip(&own.join(" "), MAX_FIELDS).into() }
+    }
+
+    fn fields(&self) -> Vec<String> {
+        let mut fields = Vec::new();
+        fields.extend(self.event.term().map(|term| format!("term={term}")));
+        fields.extend(self.event.record().fields().map(|(name, _, value)| format!("{name}={value}")));
+        fields
     }
 }
 
@@ -261,6 +290,29 @@ mod tests {
         };
         assert_eq!(between(&run(1, 5), &run(2, 5), None), None);
         assert!(between(&run(1, 5), &run(1, 6), None).is_some());
+    }
+
+    #[test]
+    fn the_steps_of_a_tester_may_have_other_numbers_in_another_process() {
+        let run = |entered: u32, exited: u32| {
+            trace_from_jsonl(&format!(
+                r#"{{"ts":1,"kind":"span.enter","span":{entered},"name":"one"}}
+                {{"ts":2,"kind":"span.exit","span":{exited},"name":"one"}}"#
+            ))
+        };
+        assert_eq!(between(&run(100_000_001, 100_000_001), &run(1, 1), None), None);
+        assert!(between(&run(1, 2), &run(1, 1), None).is_some());
+    }
+
+    #[test]
+    fn two_events_with_the_same_words_are_told_apart() {
+        let run = |ts: u32, reason: &str| {
+            trace_from_jsonl(&format!(r#"{{"ts":{ts},"task":1,"kind":"sleep","for":5,"reason":"{reason}"}}"#))
+        };
+        let in_field = between(&run(1, "a"), &run(1, "b"), None).unwrap();
+        assert!(in_field.ends_with(" with reason=a, but the replay has it with reason=b"), "{in_field}");
+        let in_time = between(&run(1_000_000_000, "a"), &run(1_000_000_200, "a"), None).unwrap();
+        assert!(in_time.ends_with(", 200 ns later than the first run"), "{in_time}");
     }
 
     #[test]
