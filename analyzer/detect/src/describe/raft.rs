@@ -5,9 +5,9 @@
 
 use peerscope_format::value::Term;
 use peerscope_format::vocabulary::{Body, Kind, Progress};
-use peerscope_trace::model::{EventId, PeerId, Trace};
+use peerscope_trace::model::{Event, EventId, PeerId, Trace};
 
-use super::verbs::verb;
+use super::verbs::{snapshot_action, verb};
 use super::{Words, in_term};
 use crate::facts::{Entry, Facts, Mark, Voted};
 
@@ -45,9 +45,15 @@ pub(crate) fn committing(facts: &Facts<'_>, peer: PeerId, at: Mark) -> String {
 
 /// `peer 1 installs a snapshot up to entry 8` or `peer 1 applies entry 8`, for a snapshot or an apply.
 pub(crate) fn reaching(words: Words<'_>, peer: PeerId, at: Mark) -> String {
-    let event = words.0.event(at.event);
-    let snapshot = if event.kind() == Some(Kind::Snapshot) { "a snapshot up to " } else { "" };
-    format!("{} {} {snapshot}entry {}", words.peer(peer), verb(event), at.index)
+    format!("{} {}", words.peer(peer), action_at(words.0.event(at.event), at.index))
+}
+
+/// What `event` does to the entry at `index`, such as "applies entry 8".
+fn action_at(event: Event<'_>, index: u64) -> String {
+    match event.kind() {
+        Some(Kind::Snapshot) => snapshot_action(event, index),
+        _ => format!("{} entry {index}", verb(event)),
+    }
 }
 
 /// `peer 0 sets nextIndex of peer 1 to 5`. A `progress` event with both indexes can have the line of either.
@@ -90,13 +96,15 @@ pub(crate) fn persistent_state(trace: &Trace, term: Option<Term>, vote: Voted, l
 
 /// `entry 5 of term 2`.
 pub(crate) fn name(entry: &Entry) -> String {
-    let term = entry.term.map_or_else(String::new, |term| format!(" of term {term}"));
-    format!("entry {}{term}", entry.index)
+    format!("entry {}{}", entry.index, of_term(entry))
+}
+
+fn of_term(entry: &Entry) -> String {
+    entry.term.map_or_else(String::new, |term| format!(" of term {term}"))
 }
 
 /// `peer 0 appends entry 5 of term 2`.
 pub(crate) fn writing(words: Words<'_>, entry: &Entry) -> String {
-    let event = words.0.event(entry.event);
-    let snapshot = if event.kind() == Some(Kind::Snapshot) { "a snapshot up to " } else { "" };
-    format!("{} {} {snapshot}{}", words.peer(entry.peer), verb(event), name(entry))
+    let action = action_at(words.0.event(entry.event), entry.index);
+    format!("{} {action}{}", words.peer(entry.peer), of_term(entry))
 }

@@ -1,5 +1,7 @@
 //! The verb for each change of a Raft peer's state, so that no report says more than the event does.
 
+use std::fmt::Display;
+
 use peerscope_format::vocabulary::Kind;
 use peerscope_trace::model::Event;
 
@@ -27,6 +29,17 @@ pub fn verb(event: Event<'_>) -> &'static str {
         kept
     } else {
         restored
+    }
+}
+
+/// What a `snapshot` event does, such as "installs a snapshot up to entry 8". `last` is its index.
+pub fn snapshot_action(event: Event<'_>, last: impl Display) -> String {
+    let verb = verb(event);
+    // Restored state has only the index. The peer may have lost the snapshot itself, or may never read it.
+    if event.restored() {
+        format!("{verb} snapshot index {last}")
+    } else {
+        format!("{verb} a snapshot up to entry {last}")
     }
 }
 

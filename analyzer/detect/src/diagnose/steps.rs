@@ -45,6 +45,8 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
         Some(Kind::OpCall) => "starts an operation".into(),
         Some(Kind::OpReturn) => "completes an operation".into(),
         Some(Kind::LogAppend) => format!("{} entries", verb(event)),
+        // The peer may have lost the snapshot itself, or may never read it.
+        Some(Kind::Snapshot) if event.restored() => format!("{} its snapshot index", verb(event)),
         Some(Kind::Snapshot) => format!("{} a snapshot", verb(event)),
         Some(Kind::Apply) => format!("{} an entry", verb(event)),
         Some(Kind::Progress) => "updates nextIndex or matchIndex".into(),
@@ -61,6 +63,8 @@ fn witness(facts: &Facts<'_>, event: Event<'_>) -> Witness {
     fields.retain(|(name, _)| !matches!(*name, "rpc" | "method" | "model" | "via"));
     // The time limit of a call is no part of its request.
     fields.retain(|(name, _)| *name != "limit" || !is(event, &[Kind::RpcSend]));
+    // The verb says how a snapshot has come about. For restored state, `how` is only a placeholder.
+    fields.retain(|(name, _)| *name != "how" || !is(event, &[Kind::Snapshot]));
     for (number, (name, mut value)) in fields.into_iter().enumerate() {
         if let Some((cut, _)) = value.char_indices().nth(MAX_VALUE) {
             value.replace_range(cut.., "...");
@@ -312,7 +316,7 @@ pub(super) fn show_crash(failure: &Failure<'_, '_>, finding: &mut Finding) {
             finding,
             [Witness::new(
                 event,
-                format!("{who} restarts from a snapshot up to index {index}, and applies no entry after that"),
+                format!("{who} restarts with snapshot index {index}, and applies no entry after that"),
             )],
         );
     } else if failure.message.contains("out of") {
@@ -441,13 +445,16 @@ mod tests {
 
     #[test]
     fn a_snapshot_is_described_by_its_origin() {
-        for (how, verb) in
-            [(r#""taken""#, "takes"), (r#""installed""#, "installs"), (r#""taken","restored":true"#, "restores")]
-        {
+        for (how, step, reached) in [
+            (r#""taken""#, "takes a snapshot", "takes a snapshot up to entry 3"),
+            (r#""installed""#, "installs a snapshot", "installs a snapshot up to entry 3"),
+            (r#""installed","restored":true"#, "restores its snapshot index", "restores snapshot index 3"),
+        ] {
             let trace =
                 trace_from_jsonl(&format!(r#"{{"ts":1,"peer":0,"kind":"snapshot","last_index":3,"how":{how}}}"#));
-            let text = witness(&Facts::new(&trace, &[]), trace.events().next().unwrap()).text;
-            assert!(text.starts_with(&format!("peer 0 {verb} ")), "{text}");
+            let event = trace.events().next().unwrap();
+            assert_eq!(witness(&Facts::new(&trace, &[]), event).text, format!("peer 0 {step}: last_index=3"));
+            assert_eq!(crate::describe::verbs::snapshot_action(event, 3), reached);
         }
     }
 }

@@ -3,7 +3,7 @@
 //! The viewer, filters, stories and the comparison of two runs all use this phrase. It has no subject, and is escaped.
 
 use peerscope_detect::describe::in_term;
-use peerscope_detect::describe::verbs::verb;
+use peerscope_detect::describe::verbs::{snapshot_action, verb};
 use peerscope_detect::facts::Facts;
 use peerscope_format::print;
 use peerscope_format::value::{Id, Ids, ValueRef};
@@ -99,7 +99,7 @@ fn raft_text(event: Event<'_>, body: &Body<'_>) -> Option<String> {
             values.extend(body.last_index.map(|index| format!("log up to index {index}")));
             if values.is_empty() { "persists its state".into() } else { format!("persists {}", values.join(", ")) }
         }
-        Body::Snapshot(body) => format!("{verb} a snapshot up to {}", body.last_index?),
+        Body::Snapshot(body) => snapshot_action(event, body.last_index?),
         Body::Invariant(body) => {
             let name = body.name.map_or_else(|| "an invariant".into(), |text| format!("invariant {}", name(text)));
             format!("{name} {}", if body.holds == Some(false) { "is violated" } else { "holds" })

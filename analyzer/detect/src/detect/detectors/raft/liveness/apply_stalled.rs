@@ -146,7 +146,7 @@ fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Find
     let (name, streak, last) = (Words(facts.trace()).peer(peer), streak?, facts.rounds().applied(peer));
     // A peer can store a snapshot without applying it, so its `lastApplied` may be lower.
     let is_snapshot = last.is_some_and(|mark| facts.trace().event(mark.event).kind() == Some(Kind::Snapshot));
-    let state = if is_snapshot { format!("its snapshot ends at {applied}") } else { format!("lastApplied={applied}") };
+    let state = if is_snapshot { format!("its snapshot index is {applied}") } else { format!("lastApplied={applied}") };
     let title = format!(
         "{name} never applies index {}: {state} and commitIndex={committed} after {} more round trips",
         applied + 1,
@@ -158,7 +158,7 @@ fn report(facts: &Facts<'_>, peer: PeerId, backlog: &Backlog<'_>) -> Option<Find
     finding.witness(commit.event, format!("{name} sets commitIndex={}", commit.index));
     finding.affected_by = vec![(Object::Progress(peer), backlog.since)];
     if let Some(last) = last {
-        let step = if is_snapshot { "has a snapshot up to index " } else { "reaches lastApplied=" };
+        let step = if is_snapshot { "has snapshot index " } else { "reaches lastApplied=" };
         finding.witness(last.event, format!("{name} {step}{applied}"));
         finding.affected_by.extend(facts.trace().event(last.event).task().map(|task| (Object::Task(task), last.event)));
     }
@@ -192,7 +192,7 @@ mod tests {
 
     #[test]
     fn a_stored_snapshot_is_not_called_applied() {
-        expect(DETECTOR.name, &["error", "peer 1 never applies index 2: its snapshot ends at 1"], |run| {
+        expect(DETECTOR.name, &["error", "peer 1 never applies index 2: its snapshot index is 1"], |run| {
             apply_one_of_two(run);
             run.emit(0, "apply", json!({"index": 2}));
             run.emit(1, "snapshot", json!({"last_index": 1, "last_term": 1, "how": "installed"}));

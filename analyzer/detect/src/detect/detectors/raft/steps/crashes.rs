@@ -10,6 +10,7 @@ use rustc_hash::FxHashMap;
 use super::context::Context;
 use crate::describe::Words;
 use crate::describe::raft::progress_text;
+use crate::describe::verbs::snapshot_action;
 use crate::detect::detectors::raft::origins;
 use crate::facts::trace::panics;
 use crate::finding::{Class, Finding, Nature, Object};
@@ -78,11 +79,11 @@ fn last_applied(
         return None;
     }
     let name = cx.name(peer);
-    let title = format!("{name} restarts from a snapshot up to index {base}, but its lastApplied is below that index");
+    let title = format!("{name} restarts with snapshot index {base}, but its lastApplied is below that index");
     let fix = origins::RESTORE_LAST_APPLIED;
     let mut finding = Finding::new(Class::Happened, Nature::Violation, snapshot.id(), title, fix);
     finding.indexes = vec![base];
-    finding.witness(snapshot.id(), format!("{name} restores a snapshot up to index {base}"));
+    finding.witness(snapshot.id(), format!("{name} {}", snapshot_action(*snapshot, base)));
     if let Some((write, applied)) = origins::restored_applied(cx.facts, panic.id()) {
         finding.key_event = write.id();
         finding.witness(write.id(), format!("{name} starts with lastApplied={applied}"));

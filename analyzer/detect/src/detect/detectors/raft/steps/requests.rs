@@ -16,16 +16,15 @@ use crate::facts::raft::steps::{RaftRole, Sent, Step};
 use crate::facts::{Entry, Log, Mark, Slot};
 use crate::finding::Object;
 
-/// Shows where the sender got `entry`, and where it restored its snapshot if that is the entry.
-fn with_origin(cx: &Context<'_, '_>, deviation: Deviation, sent: &Sent<'_>, entry: &Entry) -> Deviation {
-    let (trace, peer) = (cx.facts.trace(), cx.name(entry.peer));
-    let event = trace.event(entry.event);
-    match sent.state.written_snapshot {
-        Some(written) if event.restored() && event.kind() == Some(Kind::Snapshot) => deviation
-            .with(written, reaching(Words(trace), entry.peer, Mark { index: entry.index, event: written }))
-            .with(entry.event, format!("{peer} restarts from that snapshot")),
-        _ => deviation.with(entry.event, writing(Words(trace), entry)),
+/// Shows where the sender got `entry`, and where it wrote the snapshot if `entry` is a restored snapshot index.
+fn with_origin(cx: &Context<'_, '_>, mut deviation: Deviation, sent: &Sent<'_>, entry: &Entry) -> Deviation {
+    let words = Words(cx.facts.trace());
+    let event = cx.facts.trace().event(entry.event);
+    let is_restored_snapshot = event.restored() && event.kind() == Some(Kind::Snapshot);
+    if is_restored_snapshot && let Some(written) = sent.state.written_snapshot {
+        deviation = deviation.with(written, reaching(words, entry.peer, Mark { index: entry.index, event: written }));
     }
+    deviation.with(entry.event, writing(words, entry))
 }
 
 pub(super) fn sent_without_leading(cx: &Context<'_, '_>, step: &Step<'_>) -> Option<Deviation> {

@@ -6,7 +6,7 @@ use peerscope_trace::model::{Event, EventId};
 
 use super::context::Context;
 use crate::describe::raft::change_text;
-use crate::describe::verbs::verb;
+use crate::describe::verbs::{snapshot_action, verb};
 use crate::facts::raft::rounds::Request;
 use crate::facts::raft::rounds::message::{Arguments, Results};
 use crate::facts::raft::steps::{RaftRole, Step};
@@ -103,7 +103,7 @@ fn change(event: Event<'_>) -> Option<String> {
     Some(match event.kind()? {
         Kind::Commit => format!("sets commitIndex={}", index("index")?),
         Kind::LogTruncate => format!("removes its entries from index {}", index("from")?),
-        Kind::Snapshot => format!("{} a snapshot up to entry {}", verb(event), index("last_index")?),
+        Kind::Snapshot => snapshot_action(event, index("last_index")?),
         _ => match (index("first")?, event.typed::<LogAppend<'_>>()?.entries?.len() as u64) {
             (first, 1) => format!("{} entry {first}", verb(event)),
             (first, count) => {

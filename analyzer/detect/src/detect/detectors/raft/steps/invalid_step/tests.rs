@@ -502,7 +502,7 @@ fn panic(run: &mut Run, peer: usize, position: i64) {
 
 #[test]
 fn last_applied_is_below_the_snapshot_after_a_restart() {
-    check("error: peer 2 restarts from a snapshot up to index 9, but its lastApplied is below", |run, bug| {
+    check("error: peer 2 restarts with snapshot index 9, but its lastApplied is below", |run, bug| {
         run.restart(2);
         run.emit(2, "snapshot", json!({"last_index": 9, "how": "installed", "restored": true}));
         panic(run, 2, if bug { -8 } else { -1 });
