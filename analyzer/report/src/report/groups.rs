@@ -80,6 +80,16 @@ impl FindingNote {
         }
     }
 
+    /// The run in which it was found, as in [`WitnessNote::run`].
+    pub(super) fn run(&self) -> Option<usize> {
+        self.witnesses.first().map(|witness| witness.run)
+    }
+
+    /// Whether `other` is known to be of another test. The events of a peer need not name their test.
+    pub(super) fn is_of_other_test_than(&self, other: &FindingNote) -> bool {
+        self.test.is_some() && other.test.is_some() && self.test != other.test
+    }
+
     /// The witness at the responsible source line.
     pub fn responsible(&self) -> Option<&WitnessNote> {
         self.witnesses.iter().rfind(|witness| witness.is_responsible).or(self.witnesses.last())

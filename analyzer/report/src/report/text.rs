@@ -195,8 +195,20 @@ fn lead(report: &Report, groups: &[Group], first: &FindingNote) -> String {
     let suspected = if is_only_suspect { bug.iter().map(shown).find(is_failure) } else { None };
     match (suspected, unlinked) {
         (Some(failure), _) => format!("{start}; it may have led to {}", named(failure)),
-        (None, Some(failure)) => format!("{start}; {UNLINKED}: {}", named(failure)),
+        (None, Some(failure)) => format!("{start}; {}: {}", relation(report, &bug[0], failure), named(failure)),
         (None, None) => start,
+    }
+}
+
+/// Says how a `failure` stands to a `group` that does not explain it. Only within one test can a link be missing.
+fn relation(report: &Report, group: &Group, failure: &FindingNote) -> &'static str {
+    let mut occurrences = group.occurrences.iter().map(|index| &report.findings[*index]);
+    if occurrences.all(|finding| finding.is_of_other_test_than(failure)) {
+        "in another test"
+    } else if report.findings[group.shown].run() != failure.run() {
+        "in another run"
+    } else {
+        UNLINKED
     }
 }
 

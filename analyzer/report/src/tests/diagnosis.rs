@@ -258,6 +258,24 @@ fn a_panic_in_a_rust_lab_explains_a_lack_of_progress_if_its_peer_stops() {
 }
 
 #[test]
+fn the_first_line_says_that_a_failure_is_of_another_test_than_the_finding() {
+    let report_with_votes_in = |tests: &[&str]| {
+        let mut events = String::new();
+        for (test, term) in tests.iter().zip(1..) {
+            let vote =
+                format!(r#""ts":{term},"test":"{test}","peer":2,"term":{term},"kind":"vote","src":"raft.go:10""#);
+            events += &format!("{{{vote},\"for\":0}}\n{{{vote},\"for\":1}}\n");
+        }
+        events += r#"{"ts":9,"test":"t","task":1,"kind":"test.end","verdict":"fail","why":"no","src":"a_test.go:9"}"#;
+        text(&report::check(&trace_from_jsonl(&events), &[], &Options::default()))
+    };
+    for (tests, relation) in [(["a", "b"], "in another test"), (["a", "t"], "with no proven link to it")] {
+        let text = report_with_votes_in(&tests);
+        assert!(text.contains(&format!("first: double-vote at raft.go:10; {relation}: test-failed at")), "{text}");
+    }
+}
+
+#[test]
 fn a_rule_of_another_test_leads_but_one_that_is_broken_after_the_failure_does_not() {
     let outline = |voters_test: &str| {
         let trace = trace_from_jsonl(&format!(

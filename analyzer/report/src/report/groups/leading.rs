@@ -98,13 +98,10 @@ impl Bug<'_> {
         if failed.detector == TASK_PANICKED && occurrences[0] > failure.groups[0].shown {
             return false;
         }
-        let run = |finding: &FindingNote| finding.witnesses.first().map(|witness| witness.run);
         occurrences.iter().map(|index| &self.findings[*index]).any(|finding| {
-            // The events of a peer need not name their test.
-            let is_same_test = finding.test.is_none() || failed.test.is_none() || finding.test == failed.test;
             // What only begins in the test's clean-up may follow from the failure.
             let has_begun = finding.witnesses.iter().any(|witness| witness.ts <= failed.ts);
-            run(finding) == run(failed) && is_same_test && has_begun
+            finding.run() == failed.run() && !finding.is_of_other_test_than(failed) && has_begun
         })
     }
 }
