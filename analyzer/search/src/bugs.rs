@@ -8,6 +8,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::{env, fs, mem};
 
+use peerscope_detect::finding::TEST_FAILED;
 use peerscope_explore::aim::Aim;
 use peerscope_explore::change::Change;
 use peerscope_explore::schedule::{Failure, Package, Schedule};
@@ -121,6 +122,12 @@ impl Occurrence {
 
     pub fn test(&self) -> Option<String> {
         self.failure()?.test
+    }
+
+    /// Returns the title with the test's message, if only a check of the test has failed. Its line then says little.
+    pub fn failed_check(&self) -> Option<String> {
+        let Failure { detector, title, .. } = self.failure()?;
+        (detector? == TEST_FAILED).then_some(title)
     }
 
     /// Names its test, with the package if that is not the directory in which its command ran.

@@ -168,7 +168,7 @@ fn a_broken_rule_is_the_only_entry_of_a_lab_with_unexplained_failures() {
     target.mishap = Some((0, Mishap::BreaksRuleAndHangs));
     let (status, text) = search_as(&target, Duration::from_secs(30), true);
     assert!(status == 1 && text.lines().next().unwrap().contains("two-leaders"), "{text}");
-    assert!(text.contains("This is bug 1. It breaks a rule in TestC") && !text.contains("bug 2"), "{text}");
+    assert!(text.contains("This is bug 1. It breaks a rule in TestC") && !text.contains("This is bug 2"), "{text}");
     assert!(text.contains("\nand 3 other failures, with no proven link to the bug above:\n"), "{text}");
     assert!(text.contains("Without added faults, 2 of 4 tests failed: Test"), "{text}");
 }
@@ -178,7 +178,7 @@ fn without_a_proof_a_lab_has_one_entry_for_a_failure_of_a_course_test() {
     let (status, text) = search_as(&Fake::new(&failing_in_three_ways()), Duration::from_secs(30), true);
     assert!(status == 1 && text.contains("This is bug 1. It appears in failed runs of TestB"), "{text}");
     assert!(text.contains("\nand 2 other failures, with no proven link to the bug above:\n  TestA: "), "{text}");
-    assert!(text.lines().next().unwrap().ends_with(": test-failed") && !text.contains("bug 2"), "{text}");
+    assert!(text.lines().next().unwrap().ends_with(": test-failed") && !text.contains("This is bug 2"), "{text}");
 }
 
 #[test]
@@ -189,7 +189,44 @@ fn each_folded_test_keeps_its_own_message() {
         FakeTest { message: Some("the log is empty".into()), ..FakeTest::new("TestC", |_| Some(30)) },
     ];
     let (_, text) = search_as(&Fake::new(&tests), Duration::from_secs(2), true);
-    assert!(text.contains("above:\n  TestB: half of 5 is 2\n  TestC: the log is empty\n"), "{text}");
+    assert!(text.contains("above:\n  TestB: half of 5 is 2 (bug 2, in "), "{text}");
+    assert!(text.contains(" plain runs)\n  TestC: the log is empty (bug 3, in "), "{text}");
+}
+
+/// A vote for two candidates in one term.
+fn double_vote() -> Vec<serde_json::Value> {
+    let vote = |candidate| serde_json::json!({"kind": "vote", "peer": 2, "term": 1, "for": candidate});
+    Vec::from([0, 1].map(vote))
+}
+
+#[test]
+fn a_folded_test_shows_the_failure_of_its_plain_runs() {
+    let proved = FakeTest { more_events: |_| double_vote(), ..passing("TestA") };
+    let in_two_ways = FakeTest::new("TestB", |now| Some(if now.delayed.is_empty() { 20 } else { 10 }));
+    let (_, text) = search_as(&Fake::new(&[proved, in_two_ways]), Duration::from_secs(30), true);
+    let line = regex::Regex::new(r"\n  TestB: .* \(bug \d, in (\d+) of (\d+) plain runs").unwrap().captures(&text);
+    assert!(line.is_some_and(|counts| counts[1] == counts[2]), "{text}");
+}
+
+#[test]
+fn a_delay_is_no_condition_of_a_bug_that_plain_runs_have_too() {
+    let target = Fake::new(&[FakeTest { more_events: |_| double_vote(), ..passing("TestA") }]);
+    let directory = tempfile::tempdir().unwrap();
+    let time = Duration::from_secs(2);
+    let mut summary =
+        summarize(&target, Options { time, workers: 1, directory: directory.path().into(), ..Options::default() });
+    let provocation = &mut summary.tests[0].failures[0].run.verdict.provocation;
+    provocation.delays = vec!["a request is delayed".into()];
+    provocation.needed = 1;
+    provocation.has_faults = true;
+    summary.tests[0].is_lab = true;
+
+    let (_, text) = status_and_text(&summary);
+    assert!(text.contains("in this run, a request is delayed") && text.contains("adds no faults"), "{text}");
+
+    summary.tests[0].sightings = Default::default();
+    let (_, text) = status_and_text(&summary);
+    assert!(text.contains("fails when a request is delayed") && !text.contains("adds no faults"), "{text}");
 }
 
 #[test]
@@ -206,11 +243,7 @@ fn an_entry_leads_with_an_overdue_wait_and_names_the_failure() {
 
 #[test]
 fn an_entry_leads_with_a_broken_rule_that_has_no_link_to_its_failure() {
-    let more_events = |_| {
-        let vote = |candidate| serde_json::json!({"kind": "vote", "peer": 2, "term": 1, "for": candidate});
-        Vec::from([0, 1].map(vote))
-    };
-    let test = FakeTest { more_events, ..FakeTest::new("TestA", |_| Some(10)) };
+    let test = FakeTest { more_events: |_| double_vote(), ..FakeTest::new("TestA", |_| Some(10)) };
     let (_, text) = search(&Fake::new(&[test]), Duration::from_secs(2));
     let headline = text.lines().next().unwrap();
     assert!(headline.ends_with(": double-vote; with no proven link to it: test-failed"), "{text}");

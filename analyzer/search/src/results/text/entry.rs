@@ -13,6 +13,7 @@ use peerscope_run::captured::OUTPUT;
 use super::names::{Names, quote_one};
 use super::provocation::{self, Role};
 use crate::Verdict;
+use crate::bugs::Group;
 use crate::results::limits::{MAX_MESSAGE, MAX_NAME, MAX_REASON};
 use crate::results::run::next::Next;
 use crate::results::search::bug::Bug;
@@ -203,7 +204,10 @@ impl<'e> Entry<'e> {
         // A deciding choice already describes one injection, so the list is needed only if the failure has more.
         let described_injections = if deciding.is_some() { 1 } else { 0 };
         if is_scenario || provocation.needed > described_injections {
-            let role = if is_explained { Role::Cause } else { Role::Unknown };
+            // Faults are no condition of a bug that other runs have without any.
+            let happens_without_faults = matches!(self.bug.group(), Some(Group::FailsTest | Group::BreaksRule));
+            let has_needless_faults = provocation.has_faults && happens_without_faults;
+            let role = if is_explained && !has_needless_faults { Role::Cause } else { Role::Unknown };
             provocation::write_conditions(provocation, role, "  ", out)?;
         }
         if provocation.lacked_time && !is_explained {

@@ -6,6 +6,7 @@ mod inversions;
 mod total;
 mod uncounted;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
@@ -22,7 +23,7 @@ use crate::results::search::bug::Bug;
 use crate::results::search::folding::Listing;
 use crate::results::search::grouping;
 use crate::results::search::headline::{self, plural};
-use crate::results::search::{Summary, impact};
+use crate::results::search::{Found, Summary, Test, impact};
 
 /// The length of each list. JSON has all entries.
 const MAX_LINES: usize = 15;
@@ -95,8 +96,11 @@ pub(crate) fn write_details(summary: &Summary, bug: &Bug<'_>, number: u32, out: 
 /// Lists the failures that have no entry. Each may be another defect, so each test keeps a line with its own message.
 fn write_folded(listing: &Listing<'_>, names: Names<'_>, out: &mut dyn Write) -> io::Result<()> {
     let mut by_test = BTreeMap::<_, Vec<_>>::new();
-    for (test, found) in listing.folded.iter().flat_map(|bug| &bug.failures) {
-        by_test.entry(&test.id).or_default().push(*found);
+    for bug in &listing.folded {
+        for &(test, found) in &bug.failures {
+            let number = bug.similar_with(found).unwrap_or(bug).number;
+            by_test.entry(&test.id).or_default().push((test, found, number));
+        }
     }
     if by_test.is_empty() {
         return Ok(());
@@ -104,16 +108,27 @@ fn write_folded(listing: &Listing<'_>, names: Names<'_>, out: &mut dyn Write) ->
     let count = plural(by_test.values().map(Vec::len).sum::<usize>() as u64, "other failure");
     let entries = if listing.entries.len() == 1 { "the bug" } else { "the bugs" };
     writeln!(out, "and {count}, with no proven link to {entries} above:")?;
-    for (test, mut failures) in by_test {
+    for mut failures in by_test.into_values() {
         // Users look for the failure that they know from their own runs of a test.
-        failures.sort_by_key(|found| found.results.assertions_passed());
-        write!(out, "  {}: {}", names.of(test), headline::message_of_test(failures[0]))?;
-        if failures.len() > 1 {
-            write!(out, " (and {} more)", failures.len() - 1)?;
+        failures
+            .sort_by_key(|(test, found, _)| (Reverse(plain_runs_with(test, found)), found.results.assertions_passed()));
+        let (test, found, number) = failures[0];
+        write!(out, "  {}: {} (bug {number}", names.of(&test.id), headline::message_of_test(found))?;
+        let failed = plain_runs_with(test, found);
+        if failed > 0 {
+            write!(out, ", in {failed} of {}", plural(test.sightings.unfaulted.runs, "plain run"))?;
         }
-        writeln!(out)?;
+        if failures.len() > 1 {
+            write!(out, "; and {} more", failures.len() - 1)?;
+        }
+        writeln!(out, ")")?;
     }
     writeln!(out)
+}
+
+/// Counts the runs without faults in which `test` itself has had the failure `found`.
+fn plain_runs_with(test: &Test, found: &Found) -> u64 {
+    test.sightings.of(&found.run.verdict).failed_runs.unwrap_or(0)
 }
 
 /// Lists the `bugs` that a short report does not describe, one in a line. In a lab, each group has a heading.
