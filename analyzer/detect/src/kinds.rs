@@ -112,6 +112,8 @@ pub enum FixKind {
     AcknowledgeAfterCommit,
     /// A read is stale. All such reads are one bug.
     ReadThroughMajority,
+    /// A task is blocked in a call that is not tracked, so no event has the line of that call.
+    FindUntrackedCall,
 }
 
 /// What to change. Its text is empty unless the trace shows the premise of some advice.
@@ -137,6 +139,10 @@ impl Fix {
             }
             FixKind::ReadThroughMajority => {
                 "answer a read only after a majority has replied to a request that was sent for it"
+            }
+            FixKind::FindUntrackedCall => {
+                "find the call with `peerscope run --native-stacks`, or import the locks of `std::sync` from \
+                 `peerscope::sync`, which tracks them"
             }
         };
         Fix { text: text.to_owned(), kind }

@@ -177,7 +177,7 @@ pub(crate) fn culprit(facts: &Facts<'_>, wait: &Wait) -> Option<(Object, EventId
 }
 
 /// Describes the wait if the task is blocked in a call that is not tracked.
-pub(crate) fn untracked(graph: &WaitGraph, wait: &Wait) -> Option<&'static str> {
+pub fn untracked(graph: &WaitGraph, wait: &Wait) -> Option<&'static str> {
     (wait.on == WaitOn::Poll && graph.causes().stalled.contains(&wait.task)).then_some("in an untracked blocking call")
 }
 

@@ -147,7 +147,8 @@ impl Teller<'_, '_> {
         }
         match graph.of(seen.task) {
             Some(stuck) => {
-                format!("waits {}", self.words.wait(self.facts, stuck.wait.on, trace.event(seen.event).peer()))
+                let what = self.words.wait(self.facts, stuck.wait.on, trace.event(seen.event).peer());
+                format!("waits {}", chains::special_wait(self.facts, graph, &stuck.wait).unwrap_or(&what))
             }
             None => match graph.stack_of(self.facts, seen.task) {
                 Some(stack) => stack.state_at_line(),

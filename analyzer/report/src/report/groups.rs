@@ -11,6 +11,7 @@ use peerscope_detect::course;
 use peerscope_detect::detect::registry;
 use peerscope_detect::finding::{Severity, TEST_FAILED};
 use peerscope_detect::kinds::Check;
+use peerscope_detect::kinds::FixKind;
 use peerscope_format::vocabulary::Kind;
 
 use super::{FindingNote, Report, WitnessNote};
@@ -53,7 +54,9 @@ impl Group {
 impl FindingNote {
     /// The responsible source line ("file:line"), if the trace records it. Most stalls have none.
     pub fn src(&self) -> Option<&str> {
-        if self.is_stall_without_statement() {
+        // The last event before an untracked call may be anywhere.
+        let is_in_untracked_call = *self.fix.kind() == FixKind::FindUntrackedCall;
+        if is_in_untracked_call || self.is_stall_without_statement() {
             return None;
         }
         self.responsible()?.src.as_deref()

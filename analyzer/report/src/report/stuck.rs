@@ -35,6 +35,7 @@ use peerscope_detect::detect::chains;
 use peerscope_detect::detect::gaps::filtered;
 use peerscope_detect::detect::stacks::called_from;
 use peerscope_detect::facts::{Doubt, Facts, Hold, Outlook, Root, Stuck, WAITING_KINDS, WaitGraph};
+use peerscope_detect::kinds::{Fix, FixKind};
 use peerscope_trace::model::{Dense, Event, EventId, PeerId, Source, TaskId, Trace};
 use peerscope_trace::read::{Problem, ProblemKind};
 use peerscope_trace::text::duration::{self, timestamp};
@@ -165,6 +166,12 @@ impl TaskNote {
     /// Its source line, or what it waits for if no line is recorded.
     fn place(&self) -> &str {
         self.src.as_deref().unwrap_or(&self.hop)
+    }
+
+    /// For a task in an untracked call, whose last event may be far from that call: makes a remark of the event's line.
+    fn mark_line_unknown(&mut self) {
+        let last = self.src.take().map_or_else(String::new, |src| format!("its last event before that is at {src}; "));
+        self.reason = Some(format!("{last}{}", Fix::of(FixKind::FindUntrackedCall)));
     }
 }
 
@@ -303,6 +310,9 @@ impl StuckReport {
             let wait = sought.map(|stuck| stuck.wait);
             note.last_operation = wait.and_then(|wait| wakers.as_ref()?.in_words(facts, wait.on, wait.begin));
             note.reason = hidden.remove(&task).filter(|_| note.outlook == Outlook::Hung);
+            if stuck.is_some_and(|stuck| chains::untracked(graph, &stuck.wait).is_some()) {
+                note.mark_line_unknown();
+            }
             if stuck.is_some() { waiting.push((task, note)) } else { running.push(note) }
         }
         waiting.sort_by_key(|(_, note)| (note.since_ts, note.event));
@@ -454,7 +464,7 @@ impl StuckReport {
                 pen.hanging(Ink::Faint, 6, width, &format!("holds {} more", note.holds.len() - MAX_HOLDS))?;
             }
             if others > 0 {
-                let place = if note.src.is_some() { at_line(&note.src) } else { " for the same object".into() };
+                let place = if note.src.is_some() { at_line(&note.src) } else { format!(" {}", note.hop) };
                 pen.hanging(Ink::Plain, 2, width, &format!("and {others} more tasks wait{place}"))?;
             }
         }

@@ -2,7 +2,8 @@
 
 use peerscope_detect::testing::hangs::killed_run;
 
-use crate::report::{self, Options};
+use crate::report::stuck::{StuckReport, WIDTH};
+use crate::report::{self, Options, Style};
 
 /// The line of the first finding, where task 1 is a hung test and task 2 is blocked too.
 fn first_line(events: &str) -> String {
@@ -35,4 +36,24 @@ fn a_worker_that_is_back_at_its_condition_is_not_the_cause() {
     assert_eq!(first_line(&format!("{start}; {wait}; {park}")), "a.go:9");
     let round = format!("{park}; 1 cond.notify cond=c; 2 cond.wake cond=c");
     assert_eq!(first_line(&format!("{start}; {round}; {wait}; {park}")), "a.go:3");
+}
+
+#[test]
+fn the_last_event_before_an_untracked_call_is_not_its_place() {
+    let frozen = r#""census_at":5000000000,"census_running":0"#;
+    let start = "1 task.spawn child=2 src=main.rs:1; 9 task.begin worker=true; 2 task.poll by=9";
+    for last in ["", "; 2 log msg=served src=log.rs:7"] {
+        let (trace, killed) = killed_run(frozen, &format!("{start}{last}"));
+        let report = report::check(&trace, &killed, &Options::default());
+        let headline = report::text::headline(&report, &report.groups());
+        assert!(headline.ends_with("blocking-poll"), "{headline}");
+
+        let mut text = Vec::new();
+        StuckReport::new(&trace, &killed, None).write_text(&mut text, Style::Plain, WIDTH).expect("text");
+        let text = String::from_utf8_lossy(&text);
+        let wait = text.lines().find(|line| line.contains("task 2 waits in an untracked blocking call"));
+        assert!(wait.is_some_and(|wait| !wait.contains(".rs")), "{text}");
+        assert_eq!(text.contains("its last event before that is at log.rs:7"), !last.is_empty(), "{text}");
+        assert!(text.contains("--native-stacks") && text.contains("`peerscope::sync`"), "{text}");
+    }
 }

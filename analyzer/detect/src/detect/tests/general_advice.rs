@@ -2,6 +2,7 @@
 
 use crate::detect::registry;
 use crate::finding::{Finding, Severity};
+use crate::kinds::{Fix, FixKind};
 use crate::test_support::fixture::detect_all;
 use crate::testing::hangs::{LATER, assert_roots, killed_run};
 use crate::testing::trace_from_jsonl;
@@ -133,11 +134,12 @@ fn a_pool_gets_advice_only_if_its_users_need_it_twice() {
 }
 
 #[test]
-fn an_untracked_blocking_call_gets_no_advice() {
+fn an_untracked_blocking_call_must_first_be_found() {
     let tracked = "1 task.poll by=1; 1 task.spawn child=2 thread=1; 1 chan.recv chan=c thread=1";
     assert_fix("blocking-poll", "", tracked, "use the async equivalent, or move the blocking call to `spawn_blocking`");
     let untracked = "9 task.begin worker=true; 1 task.poll by=9; 1 sleep for=5; 1 task.pend; 2 task.poll by=9";
-    assert_fix("blocking-poll", r#""census_at":5000000000,"census_running":0"#, untracked, "");
+    let find = Fix::of(FixKind::FindUntrackedCall);
+    assert_fix("blocking-poll", r#""census_at":5000000000,"census_running":0"#, untracked, &find);
 }
 
 #[test]

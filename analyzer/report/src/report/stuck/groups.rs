@@ -20,6 +20,8 @@ pub(crate) struct Listed<'r> {
     pub(crate) task: Option<TaskId>,
     /// The event that began its wait, else its last one.
     pub(crate) event: EventId,
+    /// The line at which it waits, if that is known.
+    pub(crate) src: Option<&'r str>,
     /// What it waits for, as in "for lock `a`, held by task 2", if it is in a recorded wait.
     pub(crate) hop: Option<&'r str>,
     /// How many more tasks of its peer wait at the same line, and are not listed.
@@ -56,6 +58,7 @@ fn group<'r>(title: &str, notes: &[&'r TaskNote]) -> Option<Group<'r>> {
         others,
         task: note.id,
         event: EventId(note.event),
+        src: note.src.as_deref(),
         // Only a goroutine of a dump has no title. Its state says more than the object that it waits for.
         hop: note
             .waits

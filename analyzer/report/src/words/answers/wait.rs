@@ -1,6 +1,7 @@
 //! Describes one wait with its chain, and all tasks that wait at one moment. Both use the words of `peerscope stuck`.
 
 use peerscope_detect::describe::Words;
+use peerscope_detect::detect::chains;
 use peerscope_detect::facts::{Outlook, Stuck, Wait, WaitGraph, WaitOn};
 use peerscope_trace::model::EventId;
 
@@ -63,10 +64,10 @@ impl Answers<'_, '_> {
         let line = |stuck: &Stuck| {
             let begin = stuck.wait.begin;
             let hop = safe(&stuck::hop(facts, graph, stuck), MAX_TEXT);
-            (
-                names::task_with_peer(facts, stuck.wait.task),
-                Part::new(self.at_line(begin, &format!("waits {hop}")), begin),
-            )
+            // The wait in an untracked call begins at the task's last event, which has another line.
+            let is_tracked = chains::untracked(graph, &stuck.wait).is_none();
+            let src = facts.trace().event(begin).src().filter(|_| is_tracked);
+            (names::task_with_peer(facts, stuck.wait.task), Part::new(at_line(src, &format!("waits {hop}")), begin))
         };
         for (task, part) in chain.iter().take(MAX_TASKS).map(|stuck| line(stuck)) {
             answer.add(task, [part]);
@@ -127,9 +128,10 @@ impl Answers<'_, '_> {
         let mut parts = Vec::new();
         if let Some(hop) = task.hop {
             let verb = length(task.event).map_or("waits".into(), |length| format!("has waited {length}"));
-            parts.push(Part::new(self.at_line(task.event, &format!("{verb} {}", safe(hop, MAX_TEXT))), task.event));
+            parts.push(Part::new(at_line(task.src, &format!("{verb} {}", safe(hop, MAX_TEXT))), task.event));
         }
-        parts.extend((task.others > 0).then(|| Part::faint(format!("and {} more at this line", task.others))));
+        let place = if task.src.is_some() { " at this line" } else { "" };
+        parts.extend((task.others > 0).then(|| Part::faint(format!("and {} more{place}", task.others))));
         parts.extend(task.remark.map(|remark| Part::faint(safe(remark, MAX_TEXT))));
         let holds = task.task.into_iter().flat_map(|task| self.facts.holds().held_by_task_at(task, now));
         for hold in holds.take(MAX_TASKS) {
@@ -138,16 +140,17 @@ impl Answers<'_, '_> {
                 Some(length) => format!("has held `{lock}` for {length}"),
                 None => format!("holds `{lock}`"),
             };
-            parts.push(Part::new(self.at_line(hold.acquire, &text), hold.acquire));
+            let src = self.facts.trace().event(hold.acquire).src();
+            parts.push(Part::new(at_line(src, &text), hold.acquire));
         }
         parts
     }
+}
 
-    /// Puts the line of `event` before `text`. After the text, it would seem to belong to the task that ends it.
-    fn at_line(&self, event: EventId, text: &str) -> String {
-        match self.facts.trace().event(event).src() {
-            Some(src) => format!("{}: {text}", names::name(names::file_name(src))),
-            None => text.into(),
-        }
+/// Puts the line `src` before `text`. After the text, it would seem to belong to the task that ends it.
+fn at_line(src: Option<&str>, text: &str) -> String {
+    match src {
+        Some(src) => format!("{}: {text}", names::name(names::file_name(src))),
+        None => text.into(),
     }
 }

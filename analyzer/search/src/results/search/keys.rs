@@ -136,7 +136,7 @@ fn of_fix(fix: &FixKind, verdict: &Verdict) -> Option<Key<'static>> {
         _ if verdict.lost_write().is_some() => None,
         FixKind::AcknowledgeAfterCommit => Some(Key::EarlyAcknowledgement),
         FixKind::ReadThroughMajority => Some(Key::StaleRead),
-        FixKind::Other | FixKind::CauseUnknown(_) => None,
+        FixKind::Other | FixKind::CauseUnknown(_) | FixKind::FindUntrackedCall => None,
     }
 }
 

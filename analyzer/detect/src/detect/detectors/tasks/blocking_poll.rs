@@ -16,6 +16,7 @@ use crate::detect::detector::{Detector, Explain, Need, Thresholds};
 use crate::detect::gaps::{self, missing_parts};
 use crate::facts::{Blocker, Doubt, Facts, Outlook, Root, Stuck, Wait, WaitOn, blocked_thread, queued_in};
 use crate::finding::{Class, Finding, Gap, Nature, Object, Outcome};
+use crate::kinds::{Fix, FixKind};
 
 /// The declaration.
 pub const DETECTOR: Detector = Detector {
@@ -37,8 +38,9 @@ At best, timeouts, heartbeats and replies are delayed. At worst, the program han
   }",
         how_to_fix: "\
 Use the runtime's async channels, locks and sleep. Move blocking calls to `spawn_blocking`. Do not hold a blocking \
-mutex across an `.await`. If the call is untracked, look for a nested `block_on`, or for an untracked lock whose guard \
-another task holds across an `.await`.",
+mutex across an `.await`. If the call is untracked, the report has only the task's last event before it. \
+`peerscope run --native-stacks` shows the call itself. It is often a nested `block_on`, or a lock of `std::sync`, \
+which is tracked if you import it from `peerscope::sync`.",
         trace: include_str!("examples/blocking_poll.txt"),
     },
     needs: &[Need::WaitGraph],
@@ -129,12 +131,11 @@ fn hang(facts: &Facts<'_>, wait: EventId, kept: &[&Stuck]) -> Option<Finding> {
         chains::but(doubt),
     );
     let is_untracked = chains::untracked(graph, &blocker.wait).is_some();
-    let mut finding = Finding::new(class, nature, wait, title, if is_untracked { "" } else { FIX });
+    let fix = if is_untracked { Fix::of(FixKind::FindUntrackedCall) } else { FIX.into() };
+    let mut finding = Finding::new(class, nature, wait, title, fix);
     chains::add_wait_witnesses(facts, &blocker.wait, blocker.via, &mut finding);
     if is_untracked {
         if let Some(spawn) = facts.trace().lifetime(blocker.wait.task).spawn {
-            // A poll has no source line of its own.
-            finding.key_event = if facts.trace().event(wait).src().is_some() { wait } else { spawn };
             finding.witness(spawn, format!("{} spawns {}", words.author(spawn), words.waiter(&blocker.wait)));
         }
         // One of the suspended tasks probably holds the untracked lock.
