@@ -47,6 +47,11 @@ impl Origin {
         self.number.is_some()
     }
 
+    /// Whether another file is named after the same node.
+    pub fn shares_node(&self) -> bool {
+        self.is_node() && self.shares_number
+    }
+
     /// Whether the file is named like a log, as are `raft.log`, `raft.log.1.gz` and `nohup.out`.
     pub(crate) fn is_named_log(&self) -> bool {
         let name = self.path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();

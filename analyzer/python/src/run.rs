@@ -114,6 +114,7 @@ pub(crate) fn find_runs(py: Python<'_>, paths: Vec<PathBuf>, settings: Option<Pa
         [path] => Ok(read::list_runs(path).map_err(error)?.into_iter().map(|it| run(it.name, it.files)).collect()),
         [first, ..] => {
             let name = first.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+            let paths = read::with_logs(&paths, settings.rules(), &mut Vec::new());
             Ok(vec![run(name, read::files(&paths).map_err(error)?.0)])
         }
     })

@@ -11,6 +11,10 @@ use super::{Error, content};
 /// The extensions of the traces in a folder.
 pub(super) const EXTENSIONS: &[&str] = &["pscope", "jsonl", "ndjson"];
 
+/// The error for a folder that has nothing to read.
+pub(super) const NO_RUN: &str = "not the folder of a run: expected traces (.pscope, .jsonl, .ndjson) directly in it, or \
+    logs (.log, .out, .err) in it or in one subfolder for each node; pass one run's folder, or the files by name";
+
 /// The journal of `soak`, which is not a trace.
 pub(super) const JOURNAL: &str = "journal.ndjson";
 
@@ -74,8 +78,7 @@ pub(super) fn in_folder(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBu
         }
     }
     if files.is_empty() {
-        let known: Vec<_> = extensions.iter().map(|extension| format!(".{extension}")).collect();
-        return Err(failed(format!("contains no trace file ({}); pass other files by name", known.join(", "))));
+        return Err(failed(NO_RUN.into()));
     }
     files.sort();
     Ok(files)

@@ -44,7 +44,7 @@ pub fn list_runs(path: &Path) -> io::Result<Vec<RunFiles>> {
         found.extend(super::runs::logs::logs_in(path, &[], &mut Vec::new()).map(|logs| (path.to_owned(), logs)));
     }
     if found.is_empty() {
-        let message = format!("{}: contains no trace file (.{})", path.display(), files::EXTENSIONS.join(", ."));
+        let message = format!("{}: {}", path.display(), files::NO_RUN);
         return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
     }
     let named = |(location, files): Found| {

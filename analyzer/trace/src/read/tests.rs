@@ -154,9 +154,7 @@ fn an_empty_file_is_skipped_only_among_logs() {
 fn a_file_that_is_not_a_trace_gets_an_error_with_advice() {
     let folder = tempfile::tempdir().expect("a place for files");
     let message = |path: &Path| read(&[path.to_owned()]).expect_err("no trace").to_string();
-    assert!(
-        message(folder.path()).ends_with("contains no trace file (.pscope, .jsonl, .ndjson); pass other files by name")
-    );
+    assert!(message(folder.path()).ends_with(files::NO_RUN));
     let file = folder.path().join("x.pscope");
     assert!(message(&file).contains("x.pscope: cannot be opened"));
     fs::write(&file, "").expect("written");

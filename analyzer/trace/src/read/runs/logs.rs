@@ -1,4 +1,4 @@
-//! Finds the logs in a folder that has no trace, and in its folders that are named after nodes.
+//! Finds the logs in a folder that has no trace, and in the folders of its nodes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,36 +24,29 @@ pub fn with_logs(paths: &[PathBuf], rules: &[Rule], notes: &mut Vec<String>) -> 
 
 /// Returns `None` unless `folder` has logs and no trace. The reader then reports what is wrong with it, if anything.
 pub(in crate::read) fn logs_in(folder: &Path, rules: &[Rule], notes: &mut Vec<String>) -> Option<Vec<PathBuf>> {
-    let mut files = entries(folder)?;
-    let of_nodes = files.iter().filter(|path| Origin::new(path, &[]).is_node()).filter_map(|node| entries(node));
-    files.extend(Vec::from_iter(of_nodes.flatten()));
-    // This leaves out pipes, which might never end.
-    files.retain(|path| path.is_file());
-    files.sort();
-    let has_any = |extensions: &[&str]| files.iter().any(|file| has_extension(file, extensions));
-    if has_any(EXTENSIONS) {
+    let (subfolders, mut files) = entries(folder)?;
+    let (of_nodes, mut unread): (Vec<_>, Vec<_>) =
+        subfolders.into_iter().partition(|it| Origin::new(it, &[]).is_node());
+    files.extend(of_nodes.iter().flat_map(|node| files_of_node(node)));
+    if has_any(&files, EXTENSIONS) {
         return None;
     }
-    let extensions = LOGS.into_iter().find(|extensions| has_any(extensions))?;
-    let mut logs = Vec::new();
-    let mut skipped = Vec::new();
-    for file in files {
-        let name = file.file_name()?.to_string_lossy();
-        // `gzip --keep` leaves two copies of one log.
-        let is_copy = name.ends_with(".gz") && file.with_extension("").exists();
-        let is_of_viewer = name.ends_with("marks.toml");
-        if is_copy || is_of_viewer {
-            continue;
-        }
-        if has_extension(&file, extensions) && (extensions != DOUBTFUL || is_log(&file, rules)) {
-            logs.push(file);
-        } else {
-            skipped.push(name.into_owned());
-        }
-    }
+    let mut logs = logs_among(&files, rules);
+    // A node's folder can have any name, such as that of its host. But beside logs, such a folder may be an archive.
     if logs.is_empty() {
-        return None;
+        files.extend(unread.drain(..).flat_map(|node| files_of_node(&node)));
+        logs = logs_among(&files, rules);
+        // As in `run1/node1.log` and `run2/node1.log`. Merged runs would show bugs that neither has.
+        let are_several_runs = || logs.iter().any(|log| Origin::new(log, &logs).shares_node());
+        if logs.is_empty() || has_any(&files, EXTENSIONS) || are_several_runs() {
+            return None;
+        }
     }
+
+    let skipped = files.iter().filter(|file| !logs.contains(file)).chain(&unread);
+    let mut skipped =
+        Vec::from_iter(skipped.filter_map(|path| Some(path.strip_prefix(folder).ok()?.display().to_string())));
+    skipped.sort();
     if !skipped.is_empty() {
         notes.push(format!(
             "{}: read {}, and skipped {}",
@@ -65,11 +58,46 @@ pub(in crate::read) fn logs_in(folder: &Path, rules: &[Rule], notes: &mut Vec<St
     Some(logs)
 }
 
-/// What a folder has, apart from hidden files.
-fn entries(folder: &Path) -> Option<Vec<PathBuf>> {
-    let entries = fs::read_dir(folder).ok()?.flatten();
-    let visible = entries.filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."));
-    Some(visible.map(|entry| entry.path()).collect())
+/// The logs among `files`, sorted by name.
+fn logs_among(files: &[PathBuf], rules: &[Rule]) -> Vec<PathBuf> {
+    let Some(extensions) = LOGS.into_iter().find(|extensions| has_any(files, extensions)) else { return Vec::new() };
+    let is_wanted =
+        |file: &&PathBuf| has_extension(file, extensions) && (extensions != DOUBTFUL || is_log(file, rules));
+    let mut logs = Vec::from_iter(files.iter().filter(is_wanted).cloned());
+    logs.sort();
+    logs
+}
+
+/// The files in the folder of a node, and in its subfolder for logs.
+fn files_of_node(node: &Path) -> Vec<PathBuf> {
+    let folders = [node.to_owned(), node.join("log"), node.join("logs")];
+    folders.iter().filter_map(|folder| entries(folder)).flat_map(|(_, files)| files).collect()
+}
+
+/// The subfolders and the files of `folder`, apart from hidden ones and those that cannot be an input.
+fn entries(folder: &Path) -> Option<(Vec<PathBuf>, Vec<PathBuf>)> {
+    let (mut subfolders, mut files) = (Vec::new(), Vec::new());
+    for entry in fs::read_dir(folder).ok()?.flatten() {
+        let path = entry.path();
+        let name = entry.file_name().to_string_lossy().into_owned();
+        // `gzip --keep` leaves two copies of one log.
+        let is_copy = name.ends_with(".gz") && path.with_extension("").exists();
+        let is_of_viewer = name.ends_with("marks.toml");
+        if name.starts_with('.') || is_copy || is_of_viewer {
+            continue;
+        }
+        // A pipe is neither, and might never end.
+        if path.is_dir() {
+            subfolders.push(path);
+        } else if path.is_file() {
+            files.push(path);
+        }
+    }
+    Some((subfolders, files))
+}
+
+fn has_any(files: &[PathBuf], extensions: &[&str]) -> bool {
+    files.iter().any(|file| has_extension(file, extensions))
 }
 
 fn is_log(file: &Path, rules: &[Rule]) -> bool {
@@ -99,7 +127,7 @@ mod tests {
         let mut notes = Vec::new();
         let paths = with_logs(&[folder.path().to_owned()], &[], &mut notes);
         let names = paths.iter().map(|path| path.strip_prefix(folder.path()).expect("inside").display().to_string());
-        (Vec::from_iter(names).join(" "), notes.concat())
+        (Vec::from_iter(names).join(" ").replace('\\', "/"), notes.concat())
     }
 
     #[test]
@@ -109,10 +137,28 @@ mod tests {
         assert!(note.ends_with(": read 2 logs, and skipped log and notes.txt"), "{note}");
         assert_eq!(read(&["1.txt", "0.txt"]), ("0.txt 1.txt".to_owned(), String::new()));
         assert_eq!(read(&["1.txt", "notes.txt"]).0, "1.txt");
-        assert_eq!(
-            read(&["n1/raft.log", "n2/raft.log", "old/raft.log"]).0.replace('\\', "/"),
-            "n1/raft.log n2/raft.log"
-        );
+    }
+
+    #[test]
+    fn the_folder_of_a_node_can_have_any_name() {
+        for logs in ["zoo1/zoo.out zoo2/zoo.out", "10.0.0.1/a.log east/a.log", "db1/logs/a.log db2/log/a.log"] {
+            let files = Vec::from_iter(logs.split(' ').chain(["notes.txt"]));
+            assert_eq!(read(&files).0, logs);
+        }
+    }
+
+    #[test]
+    fn beside_logs_only_folders_that_are_named_after_nodes_are_read() {
+        let (logs, note) = read(&["n1/raft.log", "n2/logs/raft.log", "n2/raft.conf", "old/raft.log"]);
+        assert_eq!(logs, "n1/raft.log n2/logs/raft.log");
+        assert!(note.ends_with("raft.conf and old"), "{note}");
+    }
+
+    #[test]
+    fn folders_of_runs_are_not_merged() {
+        for files in [&["a/node1.log", "a/node2.log", "b/node1.log"][..], &["1/run.pscope", "1/output.log"]] {
+            assert_eq!(read(files), (String::new(), String::new()), "{files:?}");
+        }
     }
 
     #[test]
