@@ -60,6 +60,32 @@ fn a_silent_leader_counts_until_the_next_election() {
 }
 
 #[test]
+fn the_time_without_a_leader_is_as_precise_as_the_lines_of_the_roles() {
+    let one = ["01 became leader at term 1", "10.215 sends a heartbeat"];
+    for (elected, expected) in [("14", "no leader for 4 s of"), ("14.500", "no leader for 4.285 s of")] {
+        let out =
+            run("check", &[&one, &["10 became candidate at term 2", &format!("{elected} became leader at term 2")]])
+                .out;
+        assert!(out.contains(expected), "{out}");
+    }
+}
+
+#[test]
+fn a_gap_does_not_deny_what_a_log_may_say_in_other_words() {
+    let one = [
+        "01 [INFO]  raft: entering candidate state: node=\"Node at a:1 [Candidate]\" term=2",
+        "01 [DEBUG] raft: voting for self: term=2",
+    ];
+    let two = [
+        "02 [INFO]  raft: election won: term=3 tally=2",
+        "02 [INFO]  raft: entering leader state: leader=\"Node at b:1 [Leader]\"",
+    ];
+    let out = run("check --verbose", &[&one, &two]).out;
+    assert!(out.contains("peer a:1 has no recognized line that shows `vote`"), "{out}");
+    assert!(!out.contains("never record"), "{out}");
+}
+
+#[test]
 fn a_candidate_that_joins_the_leader_does_not_end_its_time() {
     let one = ["00 became leader at term 1"];
     let two = ["01 became candidate at term 1", "02 became follower at term 1", "20 appends an entry"];

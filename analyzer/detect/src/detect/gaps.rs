@@ -85,8 +85,11 @@ fn peer_list(facts: &Facts<'_>, peers: &[PeerId]) -> String {
 
 /// The clause that says that one or several peers never record `what`.
 pub(crate) fn never(facts: &Facts<'_>, one: bool, what: &str) -> String {
-    if has_holes(facts) {
-        format!("{} no {what} in the available part of the trace", verb(one))
+    if has_peers_from_logs(facts) {
+        // A log may say it in words that no importer or rule knows.
+        format!("{} no recognized line that shows {what}", if one { "has" } else { "have" })
+    } else if has_holes(facts) {
+        format!("{} not record {what} in the available part of the trace", if one { "does" } else { "do" })
     } else {
         format!("never {} {what}", verb(one))
     }
@@ -95,6 +98,11 @@ pub(crate) fn never(facts: &Facts<'_>, one: bool, what: &str) -> String {
 /// Adds `advice` to record the missing events with a macro, unless they may have been recorded and then lost.
 pub(crate) fn advise_to_write(facts: &Facts<'_>, gap: Gap, advice: &'static str) -> Gap {
     if has_holes(facts) { gap } else { gap.about(GapKind::MissingMacro).advise(advice) }
+}
+
+fn has_peers_from_logs(facts: &Facts<'_>) -> bool {
+    let trace = facts.trace();
+    trace.base_scopes().iter().any(|scope| scope.peer.is_some() && trace.source(scope.source).is_imported())
 }
 
 fn has_holes(facts: &Facts<'_>) -> bool {

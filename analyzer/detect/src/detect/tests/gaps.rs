@@ -38,7 +38,7 @@ fn lost_events_may_have_recorded_it() {
         {"ts":5,"peer":0,"kind":"lost","events":20}
 
         gap two-leaders-in-term: events of peer 0 were lost while recording (0)
-        gap two-leaders-in-term: peer 0 records no `role` in the available part of the trace (0)
+        gap two-leaders-in-term: peer 0 does not record `role` in the available part of the trace (0)
         "#,
     );
 }

@@ -16,6 +16,7 @@ use crate::report::style::{Ink, Pen};
 /// How many rows each list has by default.
 const MAX_ROWS: usize = 6;
 const MAX_TEXT: usize = 130;
+const SECOND_NS: u64 = 1_000_000_000;
 
 /// The summary of one run's logs.
 #[derive(Clone, Debug, Serialize)]
@@ -147,8 +148,14 @@ impl WithoutLeader {
         // Sentences that name no leader at all may only have other words for one.
         let may_hide_leaders = roles.are_announced() && roles.all().iter().all(|role| &*role.role != "leader");
         let [cluster] = &leaderless::clusters(facts, false)[..] else { return None };
-        let is_known = has_several_peers && !may_hide_leaders && cluster.observed_ns > 0;
-        is_known.then_some(WithoutLeader { total_ns: cluster.total_ns()?, observed_ns: cluster.observed_ns })
+        // Other lines may have finer times than those of the roles, but they do not make these lengths more precise.
+        let is_on_second =
+            |role: &Role| facts.trace().event(role.begin).time_of_day().is_some_and(|ns| ns % SECOND_NS == 0);
+        let unit = if roles.all().iter().all(is_on_second) { SECOND_NS } else { 1 };
+        let round = |ns: u64| ns.saturating_add(unit / 2) / unit * unit;
+        let observed_ns = round(cluster.observed_ns);
+        let is_known = has_several_peers && !may_hide_leaders && observed_ns > 0;
+        is_known.then_some(WithoutLeader { total_ns: round(cluster.total_ns()?), observed_ns })
     }
 }
 

@@ -93,11 +93,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         outcome.findings = found.into_iter().map(|(claim, minority)| report(&past, claim, minority)).collect();
     }
     let unknown = gaps::of_peers(facts, lonely, |one| {
-        format!(
-            "{} and never {} the cluster's members",
-            if one { "leads" } else { "lead" },
-            if one { "records" } else { "record" }
-        )
+        format!("{} and {}", if one { "leads" } else { "lead" }, gaps::never(facts, one, "the cluster's members"))
     });
     outcome.gaps.extend(unknown.map(|gap| gap.ask_to_record("record `members` in `peer.start`, or record `config`")));
     outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {

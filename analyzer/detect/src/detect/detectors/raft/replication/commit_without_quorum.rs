@@ -145,11 +145,7 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
         }
     }
     let gap = gaps::of_peers(facts, lonely, |one| {
-        format!(
-            "{} and never {} the cluster's members",
-            if one { "leads" } else { "lead" },
-            if one { "records" } else { "record" }
-        )
+        format!("{} and {}", if one { "leads" } else { "lead" }, gaps::never(facts, one, "the cluster's members"))
     });
     outcome.gaps.extend(gap.map(|gap| gap.ask_to_record("record `members` in `peer.start`, or record `config`")));
     outcome.gaps.extend(gaps::of_peers(facts, unsure, |one| {

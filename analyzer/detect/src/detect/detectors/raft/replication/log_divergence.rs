@@ -77,8 +77,8 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     let findings = found.values().map(|(conflict, count)| report(facts, conflict, *count)).collect();
     let mut outcome = Outcome::new(findings, protocol::log_gaps(facts, &[]));
     let gap = gaps::of_peers(facts, unrecorded, |one| {
-        let [overwrites, says] = if one { ["overwrites", "records"] } else { ["overwrite", "record"] };
-        format!("{overwrites} entries and never {says} whether later entries are kept")
+        let overwrites = if one { "overwrites" } else { "overwrite" };
+        format!("{overwrites} entries and {}", gaps::never(facts, one, "whether later entries are kept"))
     });
     outcome.gaps.extend(gap.map(|gap| gap.ask_to_record("record `log.truncate` where entries are removed")));
     outcome

@@ -138,9 +138,7 @@ fn unrecorded(facts: &Facts<'_>, kind: Kind, recording: &FxHashSet<PeerId>, what
         covered.writes(kind) && covered.writes(Kind::Persist) && !recording.contains(peer)
     };
     let peers = facts.trace().peers().ids().filter(is_blind).collect();
-    gaps::of_peers(facts, peers, |one| {
-        format!("never {} when {what} persisted", if one { "records" } else { "record" })
-    })
+    gaps::of_peers(facts, peers, |one| gaps::never(facts, one, &format!("when {what} persisted")))
 }
 
 struct Walk<'f, 't> {

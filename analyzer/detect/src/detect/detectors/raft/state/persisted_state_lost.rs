@@ -134,9 +134,9 @@ fn run(facts: &Facts<'_>, _: &Thresholds) -> Outcome {
     gaps.extend(
         gaps::of_peers(facts, silent.collect(), |one| {
             format!(
-                "{} and never {} the restored state",
+                "{} and {}",
                 if one { "restarts" } else { "restart" },
-                if one { "records" } else { "record" }
+                gaps::never(facts, one, "the restored state")
             )
         })
         .map(|gap| gap.advise("mark state read from disk as `restored`")),
