@@ -19,8 +19,6 @@ mod output;
 mod progress;
 mod run;
 mod runs;
-#[cfg(all(test, feature = "schema"))]
-mod schema;
 mod search;
 mod soak;
 mod state;

@@ -1,6 +1,8 @@
 //! Buffered standard output, and the choice of color.
 
 pub(super) mod backup;
+#[cfg(all(test, feature = "schema"))]
+mod schema;
 
 use std::io::{self, BufWriter, IsTerminal, StdoutLock, Write};
 use std::sync::OnceLock;

@@ -6,7 +6,7 @@ use std::{env, fs};
 use schemars::generate::SchemaSettings;
 use serde_json::json;
 
-use super::ask::{lines, print};
+use crate::cli::ask::{lines, print};
 
 const UPDATE: &str = "PEERSCOPE_DOCS=update cargo test -p peerscope-analyzer --features schema --lib schema";
 
