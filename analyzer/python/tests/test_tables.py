@@ -144,7 +144,7 @@ def test_happens_before_follows_edges_and_not_time() -> None:
     ("call", "error", "message"),
     [
         (lambda _: peerscope.open("missing"), FileNotFoundError, "missing"),
-        (lambda _: peerscope.open("empty"), peerscope.Error, "empty.*no trace"),
+        (lambda _: peerscope.open("empty"), peerscope.Error, "empty.*not the folder of a run"),
         (lambda _: peerscope.open("votes_first.py"), peerscope.Error, "votes_first.py.*not a Peerscope trace"),
         (lambda _: peerscope.open("runs", settings="bad.jsonl"), peerscope.Error, "bad.jsonl"),
         (lambda _: peerscope.open("runs").happens_before(0, 1), peerscope.Error, "3 runs"),
