@@ -28,6 +28,8 @@ func instrumentLab(p *Package) {
 	if p.Simulated {
 		chargeModelSteps(p)
 		offerShardScenarios(p)
+	} else {
+		checkDaemons(p)
 	}
 	switch {
 	case p.Name == "sockrpc" && usesLabRPC(p.Types, 1):
@@ -286,6 +288,21 @@ func instrumentNetwork(p *Package) {
 	})
 	dispatch.file.Wrap(handler.Args[0], fmt.Sprintf("_ps.HandleRPC(%s.args, ", strings.Join(dispatch.params(""), ", ")), ")")
 	dispatch.file.Insert(handler.End(), ";_ps.ReplyRPC()")
+}
+
+// checkDaemons makes a tester look at each program that it starts as a daemon. `go test` does not build that program.
+func checkDaemons(p *Package) {
+	if findFunc(p, "", "InitDaemon") == nil {
+		return
+	}
+	for _, fn := range labFuncs(p) {
+		eachNode(fn.Body, func(node ast.Node, in ast.Stmt) {
+			if calledName(p, node) == "Cmd.Start" {
+				command := node.(*ast.CallExpr).Fun.(*ast.SelectorExpr).X
+				fn.file.Insert(in.Pos(), fmt.Sprintf("_ps.CheckDaemon(%s, %s.Path);", fn.file.Site(node.Pos()), fn.file.Text(command)))
+			}
+		})
+	}
 }
 
 // instrumentSockets records the calls between a tester and its daemons.

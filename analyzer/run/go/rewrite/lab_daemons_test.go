@@ -43,3 +43,23 @@ func TestDaemonsRunInsideTheTest(t *testing.T) {
 	run("Memory", "cannot simulate: TestMemory measures the memory of a daemon")
 	run("OtherProgram", "cannot simulate: the program starts a child process")
 }
+
+func TestDaemonOfAPlainBuildIsAGap(t *testing.T) {
+	f := newFixture(t, writeSources(t, t.TempDir(), map[string]string{
+		"go.mod": "module m\ngo 1.22\n",
+		"m.go": `package main
+import ("os"; "os/exec")
+func InitDaemon() {}
+func main() {
+	for _, program := range []string{os.Args[0], "true", "true"} {
+		if cmd := exec.Command(program, "daemon"); len(os.Args) == 1 {
+			cmd.Env = []string{}
+			if err := cmd.Start(); err != nil { panic(err) }
+			cmd.Wait()
+		}
+	}
+}`,
+	}))
+	_, events := f.trace("run", ".")
+	expectGaps(t, events, "the peers, because `true` was built without Peerscope")
+}

@@ -281,9 +281,8 @@ pub(crate) fn of_entry(test: &Test, found: &Found) -> Headline {
         let failure = headline.cause.as_deref().unwrap_or(TEST_FAILED);
         headline = Headline::new(frequency(test, &found.run), format!("{}; {UNLINKED}: {failure}", leading.detector));
     } else if own.id == leading.id && is_named_by_finding(test, &found.run) {
-        // The headline has the request that has failed, if that is known.
-        let failure = found.run.request.as_deref().map_or(TEST_FAILED.into(), |it| clip(it, MAX_MESSAGE));
-        headline.cause = Some(format!("{}; {UNLINKED}: {failure}", finding(test, &found.run)));
+        // The story of the failed request is left out, because it may describe this very finding.
+        headline.cause = Some(format!("{}; {UNLINKED}: {TEST_FAILED}", finding(test, &found.run)));
     }
     headline
 }

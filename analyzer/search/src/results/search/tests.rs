@@ -250,6 +250,21 @@ fn an_entry_leads_with_a_broken_rule_that_has_no_link_to_its_failure() {
 }
 
 #[test]
+fn a_headline_does_not_call_the_story_of_a_request_unlinked() {
+    let target = Fake::new(&[FakeTest { more_events: |_| double_vote(), ..FakeTest::new("TestA", |_| Some(10)) }]);
+    let directory = tempfile::tempdir().unwrap();
+    let time = Duration::from_secs(2);
+    let mut summary =
+        summarize(&target, Options { time, workers: 1, directory: directory.path().into(), ..Options::default() });
+    let run = &mut summary.tests[0].failures[0].run;
+    let cause = crate::causes::Cause::Found { detector: "double-vote".into(), src: None };
+    run.verdict.failure = Some((cause, "peer 2 votes twice".into()));
+    run.request = Some("peer 2 votes twice".into());
+    let (_, text) = status_and_text(&summary);
+    assert!(text.lines().next().unwrap().ends_with("with no proven link to it: test-failed"), "{text}");
+}
+
+#[test]
 fn the_tests_of_a_library_stay_apart() {
     let (_, text) = search(&Fake::new(&failing_in_three_ways()), Duration::from_secs(30));
     assert!(text.contains("This is bug 3") && !text.contains("other failure"), "{text}");

@@ -115,7 +115,8 @@ fn write_folded(listing: &Listing<'_>, names: Names<'_>, out: &mut dyn Write) ->
         let (test, found, number) = failures[0];
         write!(out, "  {}: {} (bug {number}", names.of(&test.id), headline::message_of_test(found))?;
         let failed = plain_runs_with(test, found);
-        if failed > 0 {
+        // A scenario has faults in its own steps, so none of its runs is plain.
+        if failed > 0 && !test.is_scenario {
             write!(out, ", in {failed} of {}", plural(test.sightings.unfaulted.runs, "plain run"))?;
         }
         if failures.len() > 1 {
