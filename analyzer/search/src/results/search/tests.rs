@@ -209,6 +209,22 @@ fn a_folded_test_shows_the_failure_of_its_plain_runs() {
 }
 
 #[test]
+fn a_folded_scenario_has_no_plain_runs() {
+    let proved = FakeTest { more_events: |_| double_vote(), ..passing("TestA") };
+    let target = Fake::new(&[proved, FakeTest::new("TestB", |_| Some(20))]);
+    let directory = tempfile::tempdir().unwrap();
+    let time = Duration::from_secs(2);
+    let mut summary =
+        summarize(&target, Options { time, workers: 1, directory: directory.path().into(), ..Options::default() });
+    summary.tests.iter_mut().for_each(|test| test.is_lab = true);
+    let folded_line = |text: &str| text.split_once("above:\n").expect(text).1.lines().next().unwrap().to_owned();
+    assert!(folded_line(&status_and_text(&summary).1).contains("plain run"));
+
+    summary.tests.iter_mut().for_each(|test| test.is_scenario = true);
+    assert!(!folded_line(&status_and_text(&summary).1).contains("plain run"));
+}
+
+#[test]
 fn a_delay_is_no_condition_of_a_bug_that_plain_runs_have_too() {
     let target = Fake::new(&[FakeTest { more_events: |_| double_vote(), ..passing("TestA") }]);
     let directory = tempfile::tempdir().unwrap();
