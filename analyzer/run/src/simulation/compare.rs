@@ -101,7 +101,8 @@ fn between(first: &Trace, second: &Trace, test: Option<&str>, sameness: Sameness
             }
             // The words for an event leave out some of its fields.
             (Some(one), Some(other)) if one.summary() == other.summary() => {
-                let (ones, others) = (one.fields_unlike(other), other.fields_unlike(one));
+                let ones = one.fields_unlike(other);
+                let others = other.fields_unlike(one);
                 return Some(format!("the first run {} with {ones}, but the replay has it with {others}", one.words()));
             }
             // A test that never ends is stopped later if it starts earlier.

@@ -66,7 +66,7 @@ impl Answers<'_, '_> {
             let hop = safe(&stuck::hop(facts, graph, stuck), MAX_TEXT);
             // The wait in an untracked call begins at the task's last event, which has another line.
             let is_tracked = chains::untracked(graph, &stuck.wait).is_none();
-            let src = facts.trace().event(begin).src().filter(|_| is_tracked);
+            let src = if is_tracked { facts.trace().event(begin).src() } else { None };
             (names::task_with_peer(facts, stuck.wait.task), Part::new(at_line(src, &format!("waits {hop}")), begin))
         };
         for (task, part) in chain.iter().take(MAX_TASKS).map(|stuck| line(stuck)) {

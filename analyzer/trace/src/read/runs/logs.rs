@@ -76,7 +76,8 @@ fn files_of_node(node: &Path) -> Vec<PathBuf> {
 
 /// The subfolders and the files of `folder`, apart from hidden ones and those that cannot be an input.
 fn entries(folder: &Path) -> Option<(Vec<PathBuf>, Vec<PathBuf>)> {
-    let (mut subfolders, mut files) = (Vec::new(), Vec::new());
+    let mut subfolders = Vec::new();
+    let mut files = Vec::new();
     for entry in fs::read_dir(folder).ok()?.flatten() {
         let path = entry.path();
         let name = entry.file_name().to_string_lossy().into_owned();
